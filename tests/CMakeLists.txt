@@ -36,6 +36,7 @@ set(unity_tests OFF)
 if(TRANCA_UNITY OR CMAKE_UNITY_BUILD)
   set(unity_tests ON)
 endif()
+set(TRANCA_UNITY_TESTS ${unity_tests} CACHE INTERNAL "Seen by every directory that adds tests")
 
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 
@@ -66,7 +67,7 @@ function(tranca_test_code target)
   target_link_libraries(${target} PRIVATE tranca_test_support)
   tranca_warnings(${target})
   tranca_test_flags(${target})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${unity_tests} UNITY_BUILD_BATCH_SIZE 12)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${TRANCA_UNITY_TESTS} UNITY_BUILD_BATCH_SIZE 12)
 endfunction()
 
 # Runs a GoogleTest program as the CTest tests NAME_0, NAME_1 and so on, each of which starts its own servers and writes

@@ -3,7 +3,6 @@
 /// @file
 /// The commands that an application passes to either tier.
 
-#include <chrono>
 #include <cstddef>
 #include <initializer_list>
 #include <iterator>
@@ -14,7 +13,6 @@
 #include <vector>
 
 #include <tranca/error.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -41,9 +39,6 @@ struct argument : std::string {
                                               int> = 0>
     argument(Integer number) : std::string(std::to_string(number)) {}
 
-    template <class Rep, class Period>
-    argument(std::chrono::duration<Rep, Period> duration) : argument(milliseconds{duration}.count()) {}
-
     template <class Key, std::enable_if_t<std::is_same_v<Key, key>, long> = 0>
     argument(const Key& name) : argument(name.bytes()) {}
 };
@@ -59,7 +54,7 @@ using if_range_of = if_iterator_over<decltype(std::begin(std::declval<const Rang
 /// One Redis command, as a vector of binary-safe strings that begins with its name. It owns copies of them, so it may
 /// outlive the expressions that it was built from.
 ///
-/// An element can be given as a string, an integer, a tranca::key, or a duration, which is sent in milliseconds.
+/// An element can be given as a string, an integer or a tranca::key.
 class arguments : public std::vector<detail::argument> {
 public:
     /// Creates an empty command, to be filled with push_back().

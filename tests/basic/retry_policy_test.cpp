@@ -15,7 +15,7 @@ using next_step = retry_policy::step;
 
 TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
     for (const auto reason : {errc::connection_lost, errc::read_only, errc::master_down, errc::timeout}) {
-        retry_policy policy{operation::idempotent, true, errc{}};
+        retry_policy policy{operation::repeatable, true, errc{}};
         EXPECT_EQ(policy.on_failure(doubtful(reason), 0s),
                   reason == errc::timeout ? next_step::repeat : next_step::reconnect);
         EXPECT_EQ(policy.on_failure(unsent(reason), 0s), next_step::give_up);
@@ -25,14 +25,14 @@ TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
 
 TEST(RetryPolicy, DoesNotHideAnOutage) {
     for (const auto reason : {errc::connect_failed, errc::loading, errc::out_of_memory, errc::authentication})
-        EXPECT_EQ(first_step(operation::idempotent, unsent(reason)), next_step::give_up);
-    retry_policy borrowed{operation::idempotent, false, errc{}};
+        EXPECT_EQ(first_step(operation::repeatable, unsent(reason)), next_step::give_up);
+    retry_policy borrowed{operation::repeatable, false, errc{}};
     EXPECT_EQ(borrowed.on_failure(unsent(errc::read_only), 0s), next_step::give_up);
 }
 
 TEST(RetryPolicy, SpendsLessOnAKnownOutage) {
     const auto after_the_same_failure = [](errc reason) {
-        return retry_policy{operation::idempotent, true, reason}.on_failure(unsent(reason), 0s);
+        return retry_policy{operation::repeatable, true, reason}.on_failure(unsent(reason), 0s);
     };
     EXPECT_EQ(after_the_same_failure(errc::timeout), next_step::give_up);
     EXPECT_EQ(after_the_same_failure(errc::read_only), next_step::repeat);

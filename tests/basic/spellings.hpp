@@ -12,6 +12,7 @@ static_assert(!std::is_constructible_v<command_list, const char*, const char*>);
 static_assert(!std::is_constructible_v<arguments, char> && !std::is_constructible_v<arguments, std::string>);
 static_assert(!std::is_constructible_v<argument, const char*, const char*>);
 static_assert(!std::is_convertible_v<char, argument> && !std::is_convertible_v<bool, argument>);
+static_assert(!std::is_convertible_v<std::chrono::seconds, argument>, "EXPIRE and PEXPIRE have different units");
 static_assert(!std::is_convertible_v<double, argument> && !std::is_convertible_v<std::nullptr_t, argument>);
 
 /// Calls transaction() on a guard of either tier with each spelling of a list.
@@ -34,7 +35,8 @@ void expect_each_list_spelling_to_work(Guard held) {
     EXPECT_EQ(held.transaction(std::vector<std::vector<std::string_view>>{views})[0].integer(), 13);
     EXPECT_EQ(held.transaction(in_a_vector)[1].integer(), 43);
     EXPECT_EQ(held.transaction(in_a_list)[1].integer(), 73);
-    EXPECT_EQ(held.transaction({{"INCRBY", "n", 0}, {"INCRBY", "n", -3L}, {"INCRBY", "n", 2s}})[2].integer(), 2'070);
+    EXPECT_EQ(held.transaction({{"INCRBY", "n", 0}, {"INCRBY", "n", -3L}, {"INCRBY", "n", 2'000U}})[2].integer(),
+              2'070);
     EXPECT_EQ(held.commit({{"DECRBY", "n", std::size_t{70}}})[0].integer(), 2'000);
 }
 

@@ -11,7 +11,7 @@
 
 #include <tranca/basic/connection.hpp>
 #include <tranca/basic/guard.hpp>
-#include <tranca/detail/basic/claim.hpp>
+#include <tranca/detail/basic/claim_requests.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -39,7 +39,7 @@ public:
     /// @throws error if Redis is unavailable at the first attempt, or rejects a command permanently.
     guard acquire() const { return try_acquire_until((clock::time_point::max)()); }
 
-    /// Makes a single attempt, which is repeated once if a connection that can be replaced turns out to be broken.
+    /// Makes a single attempt, without waiting for a holder. A stale connection is replaced if possible.
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
@@ -118,7 +118,7 @@ protected:
     /// Calls try_claim() through the recovery layer, and wraps its result in a guard.
     guard claim() const try {
         check_permissions();
-        const auto how = store_->has_ttl() ? detail::operation::idempotent : detail::operation::claim_without_ttl;
+        const auto how = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
         return store_->recover(how, [this] { return claim_once(); });
     } catch (const error& failure) {
         if (failure.reason() == errc::timeout || !store_->unconfirmed().empty()) throw;
@@ -128,7 +128,7 @@ protected:
 
 private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
-    virtual bool try_claim(detail::claim& redis, const std::string& owner) const = 0;
+    virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
 
     /// Makes one attempt. A primitive that has to wait before it can call claim() does so for at most `max_wait`.
     virtual guard attempt(milliseconds /*max_wait*/) const { return claim(); }
@@ -163,7 +163,7 @@ private:
     }
 
     guard claim_once() const {
-        detail::claim requests{*store_};
+        detail::claim_requests requests{*store_};
         const auto& owner = requests.owner;
         const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
         try {

@@ -60,8 +60,8 @@ struct adapter {
 /// up to 30 seconds for a reply if it has none. **The pool must replace or reconnect a context whose `err` is set.**
 ///
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
-///     returns it to the pool. It may block or throw, is called again for up to a second while it returns null or a
-///     failed context, and must be thread-safe if threads share the connection.
+///     returns it to the pool. It may block or throw, is called again for up to a second while it returns null,
+///     and must be thread-safe if threads share the connection.
 /// @return the argument for the constructor of connection.
 template <class Borrow>
 [[nodiscard]] adapter pool_adapter(Borrow borrow) {

@@ -47,7 +47,7 @@ public:
 
 private:
     // Each permit is scored by its expiry. ZADD is the first write, so that a server that is out of memory rejects it.
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         constexpr std::string_view add_permit = R"lua(
 local owner, limit, ttl = ARGV[1], tonumber(ARGV[2]), ARGV[3]
 local time = redis.call('TIME')

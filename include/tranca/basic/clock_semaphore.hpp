@@ -41,7 +41,7 @@ public:
           clock_(options) {}
 
 private:
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         const auto results = redis.transaction({
             {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
             {"ZADD", main_key(), clock_.now(), owner},

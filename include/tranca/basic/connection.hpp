@@ -75,8 +75,7 @@ public:
         const auto open = [options](auto why, auto& address) {
             return detail::hiredis::open_context(options, why, address);
         };
-        use(std::make_shared<detail::owned_pool>(open, options.max_connections, options.command_timeout),
-            lender::owned_pool);
+        use(std::make_shared<detail::owned_pool>(open, options.max_connections, options.command_timeout));
     }
 
     /// Opens its contexts with a function, which lets you set up TLS.
@@ -91,8 +90,7 @@ public:
         auto open = [factory = std::move(factory)](auto why, auto& /*address*/) {
             return detail::hiredis::open_context(factory, why);
         };
-        use(std::make_shared<detail::owned_pool>(std::move(open), max_connections, default_timeout),
-            lender::owned_pool);
+        use(std::make_shared<detail::owned_pool>(std::move(open), max_connections, default_timeout));
     }
 
     /// Borrows the application's blocking context. Requests use its timeout, or wait up to 30 seconds for a reply if it
@@ -102,7 +100,7 @@ public:
     /// If that check or the connection fails, or a request times out, `context.err` is set. The context is never
     /// reconnected, because redisReconnect() would forget AUTH and SELECT, so repair it yourself or call reset().
     explicit connection(redisContext& context) : borrowed_(std::make_shared<detail::borrowed_context>(context)) {
-        use(borrowed_, lender::borrowed_context);
+        use(borrowed_);
     }
 
     /// Borrows a context as the overload for a reference does, and does not free it.
@@ -115,7 +113,7 @@ public:
     /// @throws error with errc::invalid_argument if the adapter has no function.
     explicit connection(adapter client) {
         if (client.run || !client.borrow) session_ = std::make_unique<detail::forwarding_session>(std::move(client));
-        else use(std::make_shared<detail::application_pool>(std::move(client.borrow)), lender::application_pool);
+        else use(std::make_shared<detail::application_pool>(std::move(client.borrow)));
     }
 
     /// Forwards every command to a function.
@@ -143,11 +141,11 @@ public:
     /// Replaces the borrowed context as the overload for a reference does, and also rejects null.
     void reset(redisContext* context) { reset(dereference(context)); }
 
-    /// Checks the settings with a PING, which needs no ACL permission. Every request connects if necessary, so call
+    /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
     /// this only to detect a bad configuration early.
     ///
     /// @throws error if the server is unavailable, or rejects the credentials or the database.
-    void connect() { detail::hiredis::check_pong(session_->pipeline({detail::command_words{"PING"}}).front()); }
+    void connect() { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
 
     /// Runs one command, and never applies it twice.
     ///
@@ -176,12 +174,12 @@ public:
     /// @return one reply per command. Error replies are returned rather than thrown.
     /// @throws error if a command is empty or rejected, or if the connection fails.
     [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) {
-        return session_->pipeline(stateless_words_of(commands));
+        const auto words = stateless_words_of(commands);
+        return run([&] { return session_->pipeline(words); });
     }
 
 private:
     friend class detail::holder_store;
-    using lender = detail::context_session::lender;
 
     static std::string_view view_of(std::string_view url) noexcept { return url; }
     static std::string_view view_of(const char* url) noexcept { return url != nullptr ? url : ""; }  // For getenv().
@@ -208,12 +206,12 @@ private:
     }
 
     template <class Request>
-    reply run(const Request& request) {
+    std::invoke_result_t<Request> run(const Request& request) {
         return recovery_.run(*session_, detail::operation::application_command, request);
     }
 
-    void use(std::shared_ptr<detail::context_source> source, lender kind) {
-        session_ = std::make_unique<detail::context_session>(std::move(source), kind);
+    void use(std::shared_ptr<detail::context_source> source) {
+        session_ = std::make_unique<detail::context_session>(std::move(source));
     }
 
     std::shared_ptr<detail::borrowed_context> borrowed_;  // Null for the other kinds of connection.

@@ -45,7 +45,7 @@ public:
 private:
     friend class guarded_semaphore;
 
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         // Remove the expired permits from both sets, and take the next number.
         const auto counted = redis.transaction({
             {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},

@@ -142,7 +142,7 @@ public:
             lease_.was_given_up_in_time = true;
             lease_.end = detail::os::time_with_suspensions();
         }
-        const auto found = store_->recover(detail::operation::idempotent, [this] { return send_release(); });
+        const auto found = store_->recover(detail::operation::repeatable, [this] { return send_release(); });
         lease_.is_released = true;
 
         if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;

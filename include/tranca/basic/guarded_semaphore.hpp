@@ -92,7 +92,7 @@ private:
         return permit;
     }
 
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return permits_.try_claim(redis, owner);
     }
 

@@ -34,7 +34,7 @@ public:
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
 
 private:
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return redis.command({"SETNX", main_key(), owner}).succeeded();
     }
 };

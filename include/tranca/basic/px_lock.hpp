@@ -42,7 +42,7 @@ public:
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
 private:
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
     }
 

@@ -35,7 +35,7 @@ public:
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
 private:
-    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         if (redis.command({"SETNX", main_key(), owner}).succeeded())
             return redis.command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
 

@@ -23,6 +23,13 @@ inline void PrintTo(const connection_kind& kind, std::ostream* out) { *out << ki
 
 [[nodiscard]] std::vector<connection_kind> connection_kinds();
 
+[[nodiscard]] inline std::vector<connection_kind> connection_kinds_with(bool connection_kind::*property) {
+    std::vector<connection_kind> kinds;
+    for (const auto& each : connection_kinds())
+        if (each.*property) kinds.push_back(each);
+    return kinds;
+}
+
 /// Opens a context as an application would, but honors the virtual clock, unlike redisCommand().
 [[nodiscard]] inline redisContext* log_in(const address& server, milliseconds timeout) {
     auto context = plain_context(server);
@@ -76,5 +83,10 @@ protected:
 
 #define INSTANTIATE_FOR_EACH_CONNECTION(suite) \
     INSTANTIATE_TEST_SUITE_P(, suite, ::testing::ValuesIn(connection_kinds()), ::testing::PrintToStringParamName())
+
+#define INSTANTIATE_FOR_CONNECTIONS_WITH(suite, property)                                                     \
+    GTEST_ALLOW_UNINSTANTIATED_PARAMETERIZED_TEST(suite);                                                     \
+    INSTANTIATE_TEST_SUITE_P(, suite, ::testing::ValuesIn(connection_kinds_with(&connection_kind::property)), \
+                             ::testing::PrintToStringParamName())
 
 }  // namespace tranca::testing

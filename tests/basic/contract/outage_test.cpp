@@ -21,6 +21,12 @@ protected:
 };
 INSTANTIATE_FOR_EACH_CONNECTION(Outage);
 
+using OutageOfContexts = Outage;
+INSTANTIATE_FOR_CONNECTIONS_WITH(OutageOfContexts, has_contexts);
+
+using OutageWithReconnect = Outage;
+INSTANTIATE_FOR_CONNECTIONS_WITH(OutageWithReconnect, can_reconnect);
+
 TEST_P(Outage, IsFollowedByTheReleasesThatItHasPrevented) {
     std::vector<basic::guard> guards;
     for (int i = 0; i < 20; ++i)
@@ -60,6 +66,7 @@ TEST_P(Outage, LeavesAReleaseOnlyUntilItsTtlEnds) {
     proxy.forget_commands();
     lock.acquire().release();
     EXPECT_EQ(releases_of("brief"), 0U);
+    EXPECT_EQ(releases_of("thing"), 1U);
 }
 
 TEST_P(Outage, LeavesReleasesThatNeverFailAnotherOperation) {
@@ -100,15 +107,18 @@ TEST_P(Outage, IsPolledWithBackoffAndThrownAtTheDeadline) {
     std::this_thread::sleep_for(300ms);
     const auto outage = rejecting_writes();
     proxy.forget_commands();
+    EXPECT_EQ(waiter.wait_for(4s), std::future_status::timeout);
     EXPECT_TRUE(fails_with(errc::no_replicas, "lock:thing", [&] { return waiter.get(); }));
+    EXPECT_GE(proxy.commands("SET"), 5U);
     EXPECT_LE(proxy.commands("SET"), 20U);
 }
 
 TEST_P(Outage, EndsAWaitIfItIsPermanent) {
     inspect({"SET", lock.main_key(), "another program"});
-    auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
+    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(1min); });
     std::this_thread::sleep_for(300ms);
     server.checked_command({"ACL", "SETUSER", "default", "-set"});
+    EXPECT_EQ(waiter.wait_for(1s), std::future_status::ready);
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return waiter.get(); }));
 }
 
@@ -129,8 +139,7 @@ TEST_P(Outage, CausesNoStormOfConnections) {
 }
 
 // A new connection waits for AUTH, so only the socket of the acquire can take its cleanup to the server.
-TEST_P(Outage, OrphansNoPermitEvenIfTheProcessEnds) {
-    if (!kind.has_contexts) return;
+TEST_P(OutageOfContexts, OrphansNoPermitEvenWithoutAnotherOperation) {
     const basic::atomic_semaphore permits{redis, "calls", 5, {1min}};
     permits.acquire().release();
     auto stall = frozen(server);
@@ -141,8 +150,7 @@ TEST_P(Outage, OrphansNoPermitEvenIfTheProcessEnds) {
     EXPECT_FALSE(is_locked(permits));
 }
 
-TEST_P(Outage, RepeatsACommitThatHasOnlyReadOnAReplica) {
-    if (!kind.can_reconnect) return;
+TEST_P(OutageWithReconnect, RepeatsACommitThatHasOnlyReadOnAReplica) {
     redis_server promoted{{{}, contract_password}};
     auto held = lock.acquire();
     inspect(promoted, {"SET", lock.main_key(), held.owner_token()});

@@ -17,9 +17,11 @@ protected:
 INSTANTIATE_FOR_EACH_CONNECTION(HostProcess);
 
 // The application opens the contexts of a function, so it has to protect them itself.
-TEST_P(HostProcess, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed) {
+using HostProcessOfContexts = HostProcess;
+INSTANTIATE_FOR_CONNECTIONS_WITH(HostProcessOfContexts, has_contexts);
+
+TEST_P(HostProcessOfContexts, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed) {
     inspect({"SET", lock.main_key(), "another program"});
-    if (!kind.has_contexts) return;
     for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
         run_in_child([&] {
             ::close(stream);
@@ -27,7 +29,8 @@ TEST_P(HostProcess, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed) {
             int grants = 0;
             for (int round = 0; round < 3; ++round) {
                 const auto attempt = [&] { grants += basic::px_lock{*own, "thing"}.try_acquire().empty() ? 0 : 1; };
-                static_cast<void>(thrown_by(attempt));
+                const bool is_lent = kind.name == "borrowed"sv || kind.name == "pool"sv;  // ECHO detects the output.
+                EXPECT_TRUE(!thrown_by(attempt) || (is_lent && round > 0));
                 const std::string_view log_line = "SET started 1\r\n";  // Its reply looks like a grant.
                 [[maybe_unused]] const auto written = ::write(stream, log_line.data(), log_line.size());
             }
@@ -36,9 +39,8 @@ TEST_P(HostProcess, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed) {
     }
 }
 
-TEST_P(HostProcess, KeepsUsingItsContextsWithoutAFreeDescriptor) {
+TEST_P(HostProcessOfContexts, KeepsUsingItsContextsWithoutAFreeDescriptor) {
     if (address_sanitizer) GTEST_SKIP() << "UndefinedBehaviorSanitizer needs descriptors to check a pointer";
-    if (!kind.has_contexts) return;
     run_in_child([&] {
         const auto own = connect_directly();
         const basic::atomic_semaphore permits{*own, "thing", 8};
@@ -100,9 +102,8 @@ TEST_P(HostProcess, WorksDespiteSignals) {
 }
 
 // A signal handler stands in for a second fiber, which makes a request on the same thread while the first one waits.
-TEST_P(HostProcess, NeverGivesAFiberTheReplyOfAnother) {
+TEST_P(HostProcessOfContexts, NeverGivesAFiberTheReplyOfAnother) {
     if (thread_sanitizer) GTEST_SKIP() << "the sanitizer does not allow allocations in a signal handler";
-    if (!kind.has_contexts) return;
     inspect({"SET", lock.main_key(), "another program"});
     EXPECT_TRUE(lock.try_acquire().empty());
 

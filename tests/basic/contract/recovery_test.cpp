@@ -38,7 +38,7 @@ std::vector<scenario> scenarios() {
 }
 
 // The rules of docs/basic.md.
-bool must_succeed(const scenario& each) {
+bool is_expected_to_succeed(const scenario& each) {
     if (each.fault == event::short_stall) return true;
     if (!each.kind.can_reconnect) return false;
     if (each.operation == call::wait) return true;
@@ -181,7 +181,7 @@ INSTANTIATE_TEST_SUITE_P(, Recovery, ::testing::ValuesIn(scenarios()), ::testing
 
 TEST_P(Recovery, LeavesNoLockBehind) {
     const bool has_succeeded = make_the_call();
-    EXPECT_EQ(has_succeeded, must_succeed(GetParam()));
+    EXPECT_EQ(has_succeeded, is_expected_to_succeed(GetParam()));
     end_fault();
     complete_another_lock_operation();
     EXPECT_EQ(inspect(*master, {"EXISTS", primitive.main_key()}), 0);

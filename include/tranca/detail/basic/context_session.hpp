@@ -15,17 +15,14 @@ namespace detail {
 /// A session that takes a context, makes one round trip through hiredis, and gives it back.
 class context_session final : public session {
 public:
-    enum class lender { owned_pool, application_pool, borrowed_context };
-
-    context_session(std::shared_ptr<context_source> source, lender kind) : source_(std::move(source)), kind_(kind) {}
+    explicit context_session(std::shared_ptr<context_source> source) : source_(std::move(source)) {}
 
     std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
                                        const hiredis::undo_command& undo) override {
         const auto loan = source_->take();
         auto& context = *loan.context;
-        auto replies = kind_ == lender::owned_pool
-                           ? hiredis::round_trip(context, commands, loan.timeout, undo)
-                           : hiredis::verified_round_trip(context, commands, loan.timeout, undo);
+        auto replies = source_->is_lent() ? hiredis::verified_round_trip(context, commands, loan.timeout, undo)
+                                          : hiredis::round_trip(context, commands, loan.timeout, undo);
         if (can_reconnect() && std::any_of(replies.begin(), replies.end(), calls_for_reconnect))
             hiredis::invalidate(context);
         return replies;
@@ -49,7 +46,7 @@ public:
     }
 
     void discard_stale_connections() override { source_->discard_all(); }
-    bool can_reconnect() const noexcept override { return kind_ != lender::borrowed_context; }
+    bool can_reconnect() const noexcept override { return source_->can_reconnect(); }
     bool may_resend() const noexcept override { return false; }
 
 private:
@@ -59,7 +56,6 @@ private:
     }
 
     const std::shared_ptr<context_source> source_;
-    const lender kind_;
 };
 
 }  // namespace detail

@@ -19,7 +19,7 @@ struct context_loan {
     milliseconds timeout{0};  ///< The timeout for a round trip.
 };
 
-/// The lowest layer of the basic tier, which is a owned_pool, an application_pool or a borrowed_context.
+/// The lowest layer of the basic tier, which is an owned_pool, an application_pool or a borrowed_context.
 class context_source {
 public:
     virtual ~context_source() = default;
@@ -29,6 +29,12 @@ public:
 
     /// Makes sure that the next context is a new one, if giving back a failed context has not done that already.
     virtual void discard_all() {}
+
+    /// Returns whether the application also uses the contexts, and so may have left replies unread.
+    [[nodiscard]] virtual bool is_lent() const noexcept = 0;
+
+    /// Returns whether a failed context is replaced.
+    [[nodiscard]] virtual bool can_reconnect() const noexcept { return true; }
 };
 
 /// The condition on which threads wait for a context, in the order of their arrival. With a plain condition variable, a

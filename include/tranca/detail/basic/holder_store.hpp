@@ -62,7 +62,7 @@ public:
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Requests>
     auto query(const Requests& requests) const try {
-        return recover(operation::idempotent, requests);
+        return recover(operation::repeatable, requests);
     } catch (const error& failure) {
         throw with_effect(failure, effect::none);
     }
@@ -80,7 +80,7 @@ public:
 
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
     [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const try {
-        return recover(operation::idempotent, [&] {
+        return recover(operation::repeatable, [&] {
             const auto new_end = new_lease_end();
             const auto found = extend(owner);
             return found == ownership::ours ? new_end : os::time_with_suspensions();

@@ -49,6 +49,9 @@ public:
         return loan_of({shared.context, end_turn}, "redisContext");
     }
 
+    bool is_lent() const noexcept override { return true; }
+    bool can_reconnect() const noexcept override { return false; }
+
     /// Replaces the context without touching the old one, which the application may already have freed.
     void reset(redisContext& context) {
         auto& shared = state_.get();
@@ -90,6 +93,8 @@ public:
     } catch (const error&) {
         // The next request reports that.
     }
+
+    bool is_lent() const noexcept override { return true; }
 
 private:
     // Invalidates the stale contexts, but stops at a new one, because the pool would otherwise open connections without

@@ -43,6 +43,8 @@ public:
         }
     }
 
+    bool is_lent() const noexcept override { return false; }
+
 private:
     static constexpr std::chrono::seconds max_idle_time{30};
     static constexpr std::chrono::seconds pause_after_refusal{1};

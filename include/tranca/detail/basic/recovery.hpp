@@ -13,8 +13,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The layer between the primitives and their session, and the only one that repeats a request. It retries an operation
-/// as retry_policy says, and afterward repeats the releases that earlier failures have left unconfirmed. All members are
+/// The layer between the primitives and their session, which decides what happens after a failure. It retries an
+/// operation as retry_policy says, and afterward repeats the releases that earlier failures have left unconfirmed. All members are
 /// thread-safe.
 class recovery {
 public:
@@ -31,7 +31,7 @@ public:
             const auto reason = failure.reason();
             const bool was_answered =
                 reason != errc::timeout && reason != errc::connect_failed && reason != errc::connection_lost;
-            if (kind == operation::idempotent) last_failure_ = reason;
+            if (kind == operation::repeatable) last_failure_ = reason;
             if (is_lock_operation && was_answered) repeat_releases(redis);
             throw;
         }
@@ -74,7 +74,7 @@ private:
     }
 
     per_process<unconfirmed_releases> releases_;
-    std::atomic<errc> last_failure_{errc{}};  // Set only after a retry, which is what shows an outage.
+    std::atomic<errc> last_failure_{errc{}};  // Of a repeatable operation, until any request succeeds.
 };
 
 }  // namespace detail

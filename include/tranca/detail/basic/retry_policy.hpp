@@ -14,7 +14,7 @@ namespace detail {
 
 /// The ways in which an operation can be repeated.
 enum class operation {
-    idempotent,           ///< A release, an extension, a query, or a claim whose cleanup makes it harmless.
+    repeatable,           ///< A release, an extension, a query, or a claim whose cleanup makes it harmless.
     claim_without_ttl,    ///< A claim that would hold its lock forever if it arrived after its cleanup.
     commit,               ///< Writes that must not be applied twice.
     application_command,  ///< A command that is repeated only during a slot migration.
@@ -57,7 +57,7 @@ private:
     static constexpr std::chrono::seconds longest_migration{1};
 
     [[nodiscard]] bool tolerates_doubt(errc reason) const noexcept {
-        return kind_ == operation::idempotent || (kind_ == operation::claim_without_ttl && reason != errc::timeout);
+        return kind_ == operation::repeatable || (kind_ == operation::claim_without_ttl && reason != errc::timeout);
     }
 
     operation kind_;

@@ -12,11 +12,11 @@ namespace detail {
 
 /// The requests of one run of a primitive's algorithm. Each run has its own owner token, so that a delayed cleanup cannot
 /// release a later grant.
-class claim {
+class claim_requests {
 public:
-    explicit claim(const holder_store& store) : owner(store.new_owner_token()), store_(store) {}
-    claim(const claim&) = delete;
-    claim& operator=(const claim&) = delete;
+    explicit claim_requests(const holder_store& store) : owner(store.new_owner_token()), store_(store) {}
+    claim_requests(const claim_requests&) = delete;
+    claim_requests& operator=(const claim_requests&) = delete;
 
     basic::reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
 
