@@ -64,6 +64,37 @@ TEST_F(PoolAdapter, AsksAPoolThatCannotConnectOnlyOnce) {
     }
 }
 
+TEST_F(PoolAdapter, AsksAPoolThatCannotLogInOnlyOnce) {
+    int attempts = 0;
+    basic::connection full{basic::pool_adapter([&] {
+        ++attempts;
+        plain_context(server.tcp()).reset();
+        return unique_context{};
+    })};
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { full.connect(); }));
+    EXPECT_EQ(attempts, 1);
+}
+
+TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
+    std::deque<unique_context> idle;
+    const auto repair_and_give_back = [&](redisContext* context) {
+        if (context->err != 0) ::redisReconnect(context);
+        idle.emplace_back(context);
+    };
+    const auto take = [&] {
+        auto* const context = idle.front().release();
+        idle.pop_front();
+        return context;
+    };
+    for (int i = 0; i < 8; ++i)
+        idle.push_back(plain_context(server.tcp()));
+    basic::connection repairing{basic::pool_adapter(take, repair_and_give_back)};
+    server.sigkill();
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { repairing.connect(); }));
+    server.start_again();
+    EXPECT_NO_THROW(repairing.connect());
+}
+
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
     lock.acquire().release();
     proxy.refuse_connections();

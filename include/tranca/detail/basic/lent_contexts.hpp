@@ -2,6 +2,7 @@
 
 // The two sources of contexts that belong to the application, whose socket options are never changed.
 
+#include <atomic>
 #include <exception>
 #include <functional>
 #include <memory>
@@ -12,7 +13,7 @@
 
 #include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/basic/context_source.hpp>
-#include <tranca/detail/basic/per_process.hpp>
+#include <tranca/detail/basic/process_local.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -74,7 +75,7 @@ private:
         shared.available.wait(lock, lent_context_timeout, false, [&] { return shared.user == std::thread::id{}; });
     }
 
-    per_process<state> state_;
+    process_local<state> state_;
 };
 
 /// The application's pool, which replaces a context whose `err` is set.
@@ -88,8 +89,11 @@ public:
         return loan_of(borrow_skipping(is_closed), "the connection pool");
     }
 
+    // While the server stays a replica, each operation would otherwise reconnect the whole pool.
     void discard_all() override try {
+        if (clock::now() < next_discard_.load()) return;
         static_cast<void>(borrow_skipping([](const redisContext&) { return true; }));
+        next_discard_ = deadline_after(milliseconds{1'000});
     } catch (const error&) {
         // The next request reports that.
     }
@@ -97,39 +101,49 @@ public:
     bool is_lent() const noexcept override { return true; }
 
 private:
-    // Invalidates the stale contexts, but stops at a new one, because the pool would otherwise open connections without
-    // end. A context is certainly new if it has the descriptor or the address of one that was invalidated here.
+    struct borrowed {
+        std::shared_ptr<redisContext> context;
+        bool has_connected;  // The pool has just opened the context, or has tried to.
+    };
+
+    // Invalidates the stale contexts and skips the failed ones, but stops at a new one, because the pool would otherwise
+    // open connections without end. A context is also new if it has the address or descriptor of one that was skipped.
     template <class Predicate>
     [[nodiscard]] std::shared_ptr<redisContext> borrow_skipping(Predicate is_stale) const {
-        constexpr std::size_t max_pool_size = 1'000;
-        std::set<os::socket_handle> descriptors;
+        const auto deadline = deadline_after(milliseconds{1'000});
         std::set<const redisContext*> addresses;
+        std::set<os::socket_handle> descriptors;
         for (;;) {
-            auto context = borrow_or_wait();
-            if (!context || context->err != 0 || !is_stale(*context)) return context;
-            const bool is_new = descriptors.count(context->fd) > 0 || addresses.count(context.get()) > 0;
-            if (is_new || addresses.size() == max_pool_size) return context;
-            descriptors.insert(context->fd);
+            const auto [context, has_connected] = borrow_or_wait(deadline);
+            if (!context || has_connected || clock::now() >= deadline) return context;
+            const bool is_open = context->err == 0;
+            if (is_open && !is_stale(*context)) return context;
+            if (addresses.count(context.get()) > 0 || (is_open && descriptors.count(context->fd) > 0)) return context;
             addresses.insert(context.get());
+            if (is_open) descriptors.insert(context->fd);
             hiredis::invalidate(*context);
         }
     }
 
     // Some pools return null while they are exhausted, but also if they cannot connect.
-    [[nodiscard]] std::shared_ptr<redisContext> borrow_or_wait() const try {
-        const auto deadline = deadline_after(milliseconds{1'000});
+    [[nodiscard]] borrowed borrow_or_wait(clock::time_point deadline) const try {
         backoff polling{milliseconds{1}, milliseconds{20}};
         for (;;) {
-            const os::connect_failure_detector connecting;
-            if (auto context = borrow_()) return context;
-            if (connecting.has_failed() || clock::now() >= deadline) return nullptr;
+            const os::connect_detector detector;
+            borrowed result{borrow_(), detector.has_seen_attempt()};
+            if (result.context || result.has_connected || clock::now() >= deadline) return result;
+            result.context.reset();  // Gives back an empty handle.
             std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
         }
     } catch (const std::exception& failure) {
         throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
+    } catch (...) {
+        if (!std::current_exception()) throw;  // The thread is being canceled.
+        throw error(errc::connect_failed, "the connection pool threw an unknown exception");
     }
 
     const std::function<std::shared_ptr<redisContext>()> borrow_;
+    std::atomic<clock::time_point> next_discard_{(clock::time_point::min)()};
 };
 
 }  // namespace detail

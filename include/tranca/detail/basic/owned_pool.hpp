@@ -13,7 +13,7 @@
 
 #include <tranca/detail/basic/context_source.hpp>
 #include <tranca/detail/basic/open_context.hpp>
-#include <tranca/detail/basic/per_process.hpp>
+#include <tranca/detail/basic/process_local.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -130,6 +130,7 @@ private:
         auto why = pool.has_failed ? hiredis::purpose::replacement : hiredis::purpose::first;
         if (pool.generation_size > 0) why = hiredis::purpose::addition;
         use.generation = pool.generation;
+        const auto start = clock::now();
         try {
             use.loan = open_unlocked(pool, why, lock);
         } catch (const error&) {
@@ -137,7 +138,8 @@ private:
                 pool.has_failed = true;
                 throw;
             }
-            pool.refused_until = clock::now() + pause_after_refusal;
+            const auto time_lost = clock::now() - start;  // A proxy at its limit may leave a connection hanging.
+            pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
             return;
         }
         ++pool.in_use;
@@ -199,7 +201,7 @@ private:
     const opener open_;
     const int max_size_;
     const milliseconds initial_timeout_;
-    per_process<state> state_;
+    process_local<state> state_;
 };
 
 }  // namespace detail

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include <tranca/arguments.hpp>
@@ -31,13 +31,13 @@ public:
         if (entries_.size() < max_size) entries_.push_back(std::make_shared<const entry>(std::move(release)));
     }
 
-    /// Returns the next release to send, or null if there is none. The entry moves to the end of the list, so that
+    /// Returns the next release to send, or null if none is due. The entry moves to the end of the list, so that
     /// threads share the work, and so that one which keeps failing does not block the others.
     [[nodiscard]] std::shared_ptr<const entry> next(std::chrono::nanoseconds now) {
         const std::lock_guard lock{mutex_};
         while (!entries_.empty() && entries_.front()->expiry <= now)
             entries_.pop_front();
-        if (entries_.empty()) return nullptr;
+        if (entries_.empty() || now < paused_until_) return nullptr;
         entries_.splice(entries_.end(), entries_, entries_.begin());
         return entries_.back();
     }
@@ -46,6 +46,17 @@ public:
         const std::lock_guard lock{mutex_};
         entries_.remove(finished);
         ++finished_count_;
+        last_failure_.reset();
+    }
+
+    /// Records a release that has failed although Redis had just answered another request. If that keeps happening, one
+    /// shard of a Cluster is down, so the releases pause in order not to slow down the locks on the others.
+    void on_failure(std::chrono::nanoseconds sent, std::chrono::nanoseconds now) {
+        const bool is_cheap = now - sent < std::chrono::milliseconds{100};
+        if (is_cheap) return;
+        const std::lock_guard lock{mutex_};
+        if (last_failure_ && sent >= *last_failure_) paused_until_ = now + 10 * (now - sent);
+        last_failure_ = now;
     }
 
     [[nodiscard]] bool empty() const {
@@ -63,6 +74,8 @@ private:
     mutable std::mutex mutex_;
     std::list<std::shared_ptr<const entry>> entries_;
     std::size_t finished_count_ = 0;
+    std::optional<std::chrono::nanoseconds> last_failure_;
+    std::chrono::nanoseconds paused_until_{0};
 };
 
 }  // namespace detail

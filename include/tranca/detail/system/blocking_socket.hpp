@@ -39,12 +39,12 @@ namespace detail::os {
 /// Returns whether the last read or write of this thread failed because of the socket's own timeout.
 [[nodiscard]] inline bool has_socket_timed_out() noexcept { return errno == EAGAIN || errno == ETIMEDOUT; }
 
-/// Notices whether a function of the application, called during this object's lifetime, has failed to connect.
-struct connect_failure_detector {
-    connect_failure_detector() noexcept { errno = 0; }
-    [[nodiscard]] bool has_failed() const noexcept {
-        return errno == ECONNREFUSED || errno == ECONNRESET || errno == ENOENT || errno == ENETUNREACH ||
-               errno == EHOSTUNREACH;
+/// Notices, from what hiredis leaves in errno, whether a function of the application has tried to connect.
+struct connect_detector {
+    connect_detector() noexcept { errno = 0; }
+    [[nodiscard]] bool has_seen_attempt() const noexcept {
+        return errno == EINPROGRESS || errno == EALREADY || errno == EISCONN || errno == ECONNREFUSED ||
+               errno == ECONNRESET || errno == ENOENT || errno == ENETUNREACH || errno == EHOSTUNREACH;
     }
 };
 

@@ -4,18 +4,18 @@
 namespace tranca::testing {
 namespace {
 
-using next_step = retry_policy::step;
+using next_step = recovery_policy::step;
 
 [[nodiscard]] error unsent(errc reason) { return {reason, "test"}; }
 [[nodiscard]] error doubtful(errc reason) { return {reason, "test", effect::in_doubt}; }
 
 [[nodiscard]] next_step first_step(operation kind, const error& failure) {
-    return retry_policy{kind, true, errc{}}.on_failure(failure, 0s);
+    return recovery_policy{kind, true, false}.on_failure(failure, 0s);
 }
 
-TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
+TEST(RecoveryPolicy, RetriesOnceAfterAStaleConnection) {
     for (const auto reason : {errc::connection_lost, errc::read_only, errc::master_down, errc::timeout}) {
-        retry_policy policy{operation::repeatable, true, errc{}};
+        recovery_policy policy{operation::repeatable, true, false};
         EXPECT_EQ(policy.on_failure(doubtful(reason), 0s),
                   reason == errc::timeout ? next_step::repeat : next_step::reconnect);
         EXPECT_EQ(policy.on_failure(unsent(reason), 0s), next_step::give_up);
@@ -23,35 +23,39 @@ TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
     }
 }
 
-TEST(RetryPolicy, DoesNotHideAnOutage) {
+TEST(RecoveryPolicy, DoesNotHideAnOutage) {
     for (const auto reason : {errc::connect_failed, errc::loading, errc::out_of_memory, errc::authentication})
         EXPECT_EQ(first_step(operation::repeatable, unsent(reason)), next_step::give_up);
-    retry_policy borrowed{operation::repeatable, false, errc{}};
+    recovery_policy borrowed{operation::repeatable, false, false};
     EXPECT_EQ(borrowed.on_failure(unsent(errc::read_only), 0s), next_step::give_up);
 }
 
-TEST(RetryPolicy, SpendsLessOnAKnownOutage) {
-    const auto after_the_same_failure = [](errc reason) {
-        return retry_policy{operation::repeatable, true, reason}.on_failure(unsent(reason), 0s);
-    };
-    EXPECT_EQ(after_the_same_failure(errc::timeout), next_step::give_up);
-    EXPECT_EQ(after_the_same_failure(errc::read_only), next_step::repeat);
+TEST(RecoveryPolicy, SpendsOnlyOneTimeoutOnAKnownOutage) {
+    recovery_policy policy{operation::repeatable, true, true};
+    EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::give_up);
 }
 
-TEST(RetryPolicy, RepeatsACommitOnlyIfItHasNotRun) {
+TEST(RecoveryPolicy, LeavesAReplicaToWhichATimeoutHasLed) {
+    recovery_policy policy{operation::repeatable, true, false};
+    EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::repeat);
+    EXPECT_EQ(policy.on_failure(unsent(errc::read_only), 0s), next_step::reconnect);
+    EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::give_up);
+}
+
+TEST(RecoveryPolicy, RepeatsACommitOnlyIfItHasNotRun) {
     for (const auto reason : {errc::connection_lost, errc::read_only, errc::timeout, errc::try_again}) {
         EXPECT_NE(first_step(operation::commit, unsent(reason)), next_step::give_up);
         EXPECT_EQ(first_step(operation::commit, doubtful(reason)), next_step::give_up);
     }
 }
 
-TEST(RetryPolicy, DoesNotRepeatAClaimWithoutATtlThatMayStillArrive) {
+TEST(RecoveryPolicy, DoesNotRepeatAClaimWithoutATtlThatMayStillArrive) {
     EXPECT_EQ(first_step(operation::claim_without_ttl, doubtful(errc::timeout)), next_step::give_up);
     EXPECT_EQ(first_step(operation::claim_without_ttl, doubtful(errc::connection_lost)), next_step::reconnect);
 }
 
-TEST(RetryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
-    retry_policy policy{operation::application_command, true, errc{}};
+TEST(RecoveryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
+    recovery_policy policy{operation::application_command, true, false};
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 999ms), next_step::pause);
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 1s), next_step::give_up);
     EXPECT_EQ(first_step(operation::application_command, unsent(errc::read_only)), next_step::give_up);
@@ -97,6 +101,18 @@ TEST(UnconfirmedReleases, AreBoundedAndEndWithTheirTtl) {
     EXPECT_EQ(releases.next(0s)->command.front(), "lasting");
     EXPECT_EQ(releases.next(10s)->command.front(), "lasting");
     EXPECT_EQ(releases.next(20s), nullptr);
+}
+
+TEST(UnconfirmedReleases, PauseOnlyAfterTwoSlowFailuresInARow) {
+    unconfirmed_releases releases;
+    releases.add({{"on a hung shard"}, 1h}, 0s);
+    releases.on_failure(0s, 2s);
+    releases.on_failure(1s, 3s);  // Another thread has met the same fault.
+    releases.on_failure(3s, 3s);
+    EXPECT_NE(releases.next(3s), nullptr);
+    releases.on_failure(3s, 5s);
+    EXPECT_EQ(releases.next(24s), nullptr);
+    EXPECT_NE(releases.next(25s), nullptr);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/common/error_reply.hpp>
@@ -21,7 +22,7 @@ enum class operation {
 };
 
 /// The retries of one operation, which hide a stale connection but not an outage.
-class retry_policy {
+class recovery_policy {
 public:
     enum class step {
         give_up,
@@ -30,9 +31,9 @@ public:
         pause,      ///< Repeat after a short pause.
     };
 
-    /// @param last_failure The reason for which the connection's previous operation has failed, or errc{}.
-    retry_policy(operation kind, bool can_reconnect, errc last_failure) noexcept
-        : kind_(kind), can_reconnect_(can_reconnect), last_failure_(last_failure) {}
+    /// @param has_timed_out Whether the previous operation has timed out, so that another timeout is the server's fault.
+    recovery_policy(operation kind, bool can_reconnect, bool has_timed_out) noexcept
+        : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
 
     /// Returns the step after a failure, `elapsed` after the start of the operation.
     [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
@@ -40,13 +41,14 @@ public:
         if (failure.in_doubt()) outcome_ = effect::in_doubt;
         if (!can_reconnect_ || (failure.in_doubt() && !tolerates_doubt(reason))) return step::give_up;
         if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
-        if (has_retried_ || kind_ == operation::application_command) return step::give_up;
+        if (kind_ == operation::application_command) return step::give_up;
 
-        has_retried_ = true;
-        const bool is_known_outage = reason == last_failure_;  // A new connection has already failed in this way.
-        if (reason == errc::connection_lost || reason == errc::read_only || reason == errc::master_down)
-            return is_known_outage ? step::repeat : step::reconnect;
-        const bool may_have_been_dropped_silently = reason == errc::timeout && !is_known_outage;
+        // A replica has a retry of its own, because another failure may have led to it.
+        const bool is_replica = reason == errc::read_only || reason == errc::master_down;
+        const bool is_second_failure = std::exchange(is_replica ? has_met_replica_ : has_retried_, true);
+        if (is_second_failure) return step::give_up;
+        if (is_replica || reason == errc::connection_lost) return step::reconnect;
+        const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
         return may_have_been_dropped_silently ? step::repeat : step::give_up;
     }
 
@@ -62,7 +64,8 @@ private:
 
     operation kind_;
     bool can_reconnect_;
-    errc last_failure_;
+    bool has_timed_out_;
+    bool has_met_replica_ = false;
     bool has_retried_ = false;
     effect outcome_ = effect::none;
 };

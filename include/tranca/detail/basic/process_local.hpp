@@ -12,13 +12,13 @@ namespace detail {
 /// A default-constructed T for each process. A forked child neither uses nor destroys the one that it inherits, whose
 /// mutex may be locked and whose sockets belong to the parent.
 template <class T>
-class per_process {
+class process_local {
 public:
-    per_process() = default;
-    per_process(const per_process&) = delete;
-    per_process& operator=(const per_process&) = delete;
+    process_local() = default;
+    process_local(const process_local&) = delete;
+    process_local& operator=(const process_local&) = delete;
 
-    ~per_process() {
+    ~process_local() {
         if (current_.load()->process == os::cached_process_id()) delete current_.load();
         else leak(current_);
     }
