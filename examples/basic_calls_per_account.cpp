@@ -19,17 +19,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Streams a response for five seconds. Each chunk refreshes the permit, so the TTL has to cover only one chunk and
-// two command timeouts, in case the refresh needs a retry.
+// Streams a response for five seconds, which is longer than the TTL. The guard renews the permit in the meantime.
 std::string handle_call(tranca::basic::connection& redis, const std::string& account) {
     const tranca::basic::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
-    auto permit = calls.try_acquire();  // Released at the end of the scope.
-    if (!permit) return "429 Too Many Requests";
+    const tranca::basic::renewing_guard permit{calls.try_acquire()};  // Released at the end of the scope.
+    if (permit.empty()) return "429 Too Many Requests";
 
     for (int chunk = 0; chunk < 10; ++chunk) {
+        if (!permit) return "aborted, because the permit was lost";
         std::this_thread::sleep_for(500ms);  // Stands in for sending a chunk.
-        const bool is_still_held = permit.extend();
-        if (!is_still_held) return "aborted, because the permit was lost";
     }
     return "200 OK";
 }
@@ -44,7 +42,7 @@ void run_worker(tranca::basic::connection& redis, const std::string& account) {
 int main(int argc, char** argv) try {
     tranca::basic::connection_options options;
     options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
-    options.command_timeout = 1s;
+    options.command_timeout = 1s;              // Leaves a renewal time for a retry.
     tranca::basic::connection redis{options};  // All threads share it.
 
     std::vector<std::future<void>> workers;

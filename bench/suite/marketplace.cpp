@@ -114,6 +114,7 @@ bool add_markets(int sellers, int buyers) {
     add_market(sellers, buyers, "market_lock", protection::market_lock);
     add_market(sellers, buyers, "item_lock", protection::item_lock);
     add_market(sellers, buyers, "item_commit", protection::item_commit);
+    add_market(sellers, buyers, "item_read", protection::item_read);
     add_market(sellers, buyers, "script", protection::script);
     return true;
 }

@@ -32,13 +32,6 @@ local rank = ARGV[1] % math.max(redis.call('ZCARD', KEYS[1]), 1)
 return redis.call('ZRANGE', KEYS[1], rank, rank)[1]
 )lua";
 
-std::vector<basic::connection::arguments> as_arguments(const std::vector<raw_connection::command>& commands) {
-    std::vector<basic::connection::arguments> result;
-    for (const auto& command : commands)
-        result.emplace_back(command.begin(), command.end());
-    return result;
-}
-
 std::string item_name(const std::string& creator, std::int64_t serial) { return fmt::format("{}-{}", creator, serial); }
 std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
 std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
@@ -106,9 +99,10 @@ bool trader::try_listing(const std::string& item, const std::string& price) {
     if (mode_ == protection::script)
         return call({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price}).integer() == 1;
 
-    auto held = lock_for(offer);
+    basic::guard held;
     if (mode_ == protection::watch) call({"WATCH", inventory});
-    if (call({"SISMEMBER", inventory, item}).integer() == 0) return false;
+    const auto replies = begin_trade(held, offer, {{"SISMEMBER", inventory, item}});
+    if (replies[0].integer() == 0) return false;
     return try_write(held, {{"ZADD", keys_.market(), price, offer}, {"SREM", inventory, item}});
 }
 
@@ -138,9 +132,9 @@ trader::purchase trader::try_purchase(const std::string& offer) {
         return bought.integer() == 1 ? purchase::done : purchase::gone;
     }
 
-    auto held = lock_for(offer);
+    basic::guard held;
     if (mode_ == protection::watch) call({"WATCH", market, buyer});
-    const auto replies = pipeline({{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
+    const auto replies = begin_trade(held, offer, {{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
     const auto& price = replies[0];
     const auto& funds = replies[1];
     if (price.is_nil() || number_in(price) > number_in(funds)) {
@@ -155,11 +149,11 @@ trader::purchase trader::try_purchase(const std::string& offer) {
 }
 
 basic::reply trader::call(const raw_connection::command& command) {
-    return raw_ ? raw_->call(command) : redis_->command(basic::connection::arguments(command.begin(), command.end()));
+    return raw_ ? raw_->call(command) : redis_->command(command);
 }
 
 std::vector<basic::reply> trader::pipeline(const std::vector<raw_connection::command>& commands) {
-    if (redis_) return redis_->pipeline(as_arguments(commands));
+    if (redis_) return redis_->pipeline(commands);
     for (const auto& command : commands)
         raw_->send(command);
     std::vector<basic::reply> replies;
@@ -176,17 +170,27 @@ bool trader::try_write(basic::guard& held, const std::vector<raw_connection::com
             raw_->send(command);
         return !raw_->call({"EXEC"}).is_nil();
     }
-    if (mode_ == protection::item_commit) held.commit(as_arguments(commands));
-    else redis_->transaction(as_arguments(commands));
+    if (mode_ == protection::item_commit || mode_ == protection::item_read) held.commit(commands);
+    else redis_->transaction(commands);
     return true;
 }
 
-// Returns an empty guard in the modes that use no lock.
-basic::guard trader::lock_for(const std::string& offer) const {
-    if (!redis_) return {};
+// Stores the lock for an offer in `held` if the mode uses one, and returns the replies to `reads`.
+std::vector<basic::reply> trader::begin_trade(basic::guard& held, const std::string& offer,
+                                              const std::vector<raw_connection::command>& reads) {
+    if (!redis_) return pipeline(reads);
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
     // The book polls every millisecond, without backoff.
-    return basic::px_lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}}.acquire();
+    const basic::px_lock lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}};
+    if (mode_ != protection::item_read) {
+        held = lock.acquire();
+        return pipeline(reads);
+    }
+    held = lock.reading(reads).acquire();
+    std::vector<basic::reply> replies;
+    while (replies.size() < reads.size())
+        replies.push_back(held.replies()[replies.size()]);
+    return replies;
 }
 
 void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {

@@ -24,6 +24,7 @@ enum class protection {
     market_lock,  ///< One basic::px_lock for the whole market (table 6.2).
     item_lock,    ///< One basic::px_lock per item (table 6.3).
     item_commit,  ///< Like item_lock, but writes and releases with guard::commit() (not in those tables).
+    item_read,    ///< Like item_commit, but reads in the acquire with px_lock::reading() (not in those tables).
     script,       ///< One Lua script per trade (not in those tables).
 };
 
@@ -69,7 +70,8 @@ public:
     [[nodiscard]] const ledger& record() const { return record_; }
 
 private:
-    [[nodiscard]] basic::guard lock_for(const std::string& offer) const;
+    std::vector<basic::reply> begin_trade(basic::guard& held, const std::string& offer,
+                                          const std::vector<raw_connection::command>& reads);
     basic::reply call(const raw_connection::command& command);
     std::vector<basic::reply> pipeline(const std::vector<raw_connection::command>& commands);
     bool try_write(basic::guard& held, const std::vector<raw_connection::command>& commands);

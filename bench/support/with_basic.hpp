@@ -28,27 +28,24 @@ private:
     decltype(primitive_.acquire()) held_;
 };
 
-/// A basic::px_lock that can also update data, which it does with commit().
+/// A basic::px_lock that can also update data, which it does with reading() and commit().
 class committing_px_lock final : public tranca_lock<basic::px_lock> {
 public:
     committing_px_lock(basic::connection& redis, const std::string& name, const client_settings& settings)
-        : tranca_lock(basic::px_lock{redis, name, {.ttl = settings.lease}}), redis_(redis) {}
+        : tranca_lock(basic::px_lock{redis, name, {.ttl = settings.lease}}) {}
 
     bool increment(const std::string& key) override {
-        auto held = primitive_.acquire();
+        auto held = primitive_.reading({{"GET", key}}).acquire();
         try {
-            held.commit({{"SET", key, successor(redis_.command({"GET", key}).text())}});
+            held.commit({{"SET", key, successor(held.replies()[0].text())}});
             return true;
         } catch (const lease_lost&) {
             return false;
         }
     }
-
-private:
-    basic::connection& redis_;
 };
 
-/// Returns basic::px_lock with its default backoff and one connection per thread.
+/// Returns basic::px_lock with its default pauses and one connection per thread.
 inline library tranca_px_lock() {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
         const auto redis = std::make_shared<basic::connection>(settings.servers.front());

@@ -5,13 +5,14 @@
 
 /// @namespace tranca::basic
 /// The basic tier, which consists of a thin hiredis connection and seven locks and semaphores from *Redis in Action*.
-/// It is header-only C++17, needs only hiredis, and starts no threads.
+/// It is header-only C++17, needs only hiredis, and starts no thread except that of a renewing_guard.
 
 #include <tranca/detail/common/require_cxx17.hpp>
 
 #include <tranca/basic/adapter.hpp>
 #include <tranca/basic/connection.hpp>
 #include <tranca/basic/guard.hpp>
+#include <tranca/basic/renewing_guard.hpp>
 
 // Read these in order, because each stage fixes a failure mode of the one before it.
 // clang-format off

@@ -191,6 +191,30 @@ TEST_F(CommandFunction, IsRepeatedForAWhileDuringASlotMigration) {
     EXPECT_TRUE(fails_with(errc::try_again, [&] { return forwarding.command({"PING"}); }));
 }
 
+TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
+    auto held = lock.acquire();
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{std::move(held)}; }));
+    EXPECT_EQ(held.release(), release_result::released);
+
+    basic::connection resending{[&](const auto& command, auto) { return redis.command(command); }};
+    const basic::px_lock other{resending, "thing"};
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "at_most_once", [&] { return other.reading({{"GET", "a"}}); }));
+}
+
+using ReadOnlyCommands = basic_fixture;
+
+TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {
+    int known = 0;
+    for (const auto& command : raw.checked_command({"COMMAND"}).items) {
+        if (!only_reads(command[0].text)) continue;
+        ++known;
+        for (const auto& flag : command[2].items)
+            EXPECT_THAT(flag.text, Not(AnyOf("write", "may_replicate"))) << command[0].text;
+    }
+    EXPECT_GT(known, 50);
+}
+
 using KeysOfCommand = basic_fixture;
 
 TEST_F(KeysOfCommand, AreThoseThatRedisReports) {

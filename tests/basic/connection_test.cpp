@@ -290,6 +290,12 @@ TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {
     EXPECT_EQ(raw.exists("lock:thing"), 0);
 }
 
+TEST_F(BorrowedContext, CannotBeSharedWithARenewingThread) {
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{lock.acquire()}; }));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
 TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
     auto held = lock.acquire();
     proxy.reset_connections();

@@ -118,6 +118,19 @@ TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
     EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max()));
 }
 
+TYPED_TEST(Primitive, StopsWaitingOnRequest) {
+    const auto held = this->rival.acquire();
+    const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});
+    const std::stop_source stop;
+    const auto stopper = call_after(500ms, [source = stop]() mutable { source.request_stop(); });
+    EXPECT_TRUE(takes_between(400ms, 700ms,
+                              [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(2h, stop.get_token()).empty()); }));
+
+    this->proxy.forget_commands();
+    EXPECT_TRUE(fails_with(errc::stopped, this->quoted_key, [&] { return this->lock.acquire(stop); }));
+    EXPECT_THAT(this->proxy.commands(), IsEmpty());
+}
+
 TYPED_TEST(Primitive, NeverReleasesOrExtendsTheLockOfItsSuccessor) {
     auto stale = this->lock.acquire();
     this->raw.del(this->lock.main_key());
@@ -206,15 +219,16 @@ TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
 }
 
 TYPED_TEST(Primitive, BacksOffDuringALongWait) {
-    const auto held = this->rival.acquire();
-    EXPECT_TRUE(this->lock.try_acquire().empty());
+    const auto held = this->make_on(this->redis, {1h}).acquire();
+    const auto waiter = this->make_on(this->proxied, {1h});
+    EXPECT_TRUE(waiter.try_acquire().empty());
     this->proxy.forget_commands();
-    EXPECT_TRUE(this->lock.try_acquire().empty());
+    EXPECT_TRUE(waiter.try_acquire().empty());
     const auto commands_per_attempt = this->proxy.commands().size();
-    EXPECT_TRUE(this->lock.try_acquire_for(2s).empty());
+    EXPECT_TRUE(waiter.try_acquire_for(10s).empty());
     const auto attempts = this->proxy.commands().size() / commands_per_attempt;
-    EXPECT_GE(attempts, 20U);
-    EXPECT_LE(attempts, 80U);
+    EXPECT_GE(attempts, 200U);
+    EXPECT_LE(attempts, 500U);
 }
 
 TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
@@ -407,23 +421,6 @@ TEST_F(BasicGuard, ReportsTheOutcomeOfASecondRelease) {
         proxy.accept_connections();
         EXPECT_EQ(held.release(), first_one_arrives ? release_result::unknown : release_result::released);
     }
-}
-
-TEST(BasicBackoff, GrowsToItsMaximumWithJitter) {
-    detail::backoff polling{1ms, 50ms};
-    for (const auto interval : {1ms, 2ms, 4ms, 8ms, 16ms, 32ms})
-        EXPECT_LE(polling.next_pause(1h), interval);
-    std::set<milliseconds> pauses;
-    for (int i = 0; i < 2'000; ++i)
-        pauses.insert(polling.next_pause(1h));
-    EXPECT_EQ(*pauses.begin(), 25ms);
-    EXPECT_EQ(*pauses.rbegin(), 50ms);
-}
-
-TEST(BasicBackoff, IsConstantIfPollIsNotBelowItsMaximum) {
-    detail::backoff polling{200ms, 50ms};
-    for (int i = 0; i < 10; ++i)
-        EXPECT_EQ(polling.next_pause(1h), 200ms);
 }
 
 TEST_F(BasicGuard, StaysWithTheParentAfterFork) {

@@ -65,15 +65,15 @@ TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
     wait_policy policy{{1ms, 50ms}, true, true};
     policy.on_failure(doubtful(errc::timeout));
     for (int attempt = 0; attempt < 10; ++attempt) {
-        static_cast<void>(policy.next_pause(1h));
+        static_cast<void>(policy.next_pause(1min, 1h));
         policy.on_failure(unsent(errc::connect_failed));
     }
-    EXPECT_GE(policy.next_pause(1h), 500ms);
-    EXPECT_TRUE(error_of([&] { return policy.next_pause(0ms); }).in_doubt());
+    EXPECT_GE(policy.next_pause(1min, 1h), 500ms);
+    EXPECT_TRUE(error_of([&] { return policy.next_pause(1min, 0ms); }).in_doubt());
 
     policy.on_answer();
-    EXPECT_LE(policy.next_pause(1h), 50ms);
-    EXPECT_EQ(policy.next_pause(0ms), std::nullopt);
+    EXPECT_LE(policy.next_pause(1min, 1h), 50ms);
+    EXPECT_EQ(policy.next_pause(1min, 0ms), std::nullopt);
 }
 
 TEST(WaitPolicy, EndsAWaitThatCannotSucceed) {
@@ -85,6 +85,32 @@ TEST(WaitPolicy, EndsAWaitThatCannotSucceed) {
     EXPECT_TRUE(ends_wait(true, false, doubtful(errc::timeout)));
     EXPECT_FALSE(ends_wait(true, false, unsent(errc::connect_failed)));
     EXPECT_FALSE(ends_wait(false, true, unsent(errc::out_of_memory)));
+}
+
+TEST(PollSchedule, PausesForAFractionOfTheTimeWaited) {
+    const auto expect_pauses = [](const poll_schedule& polling, milliseconds waited, milliseconds from,
+                                  milliseconds to) {
+        std::set<clock::duration> pauses;
+        for (int i = 0; i < 1'000; ++i)
+            pauses.insert(polling.pause_after(waited));
+        EXPECT_GE(*pauses.begin(), from);
+        EXPECT_LE(*pauses.rbegin(), to);
+        EXPECT_GE(*pauses.rbegin() - *pauses.begin(), (to - from) / 2) << "jitter";
+    };
+    expect_pauses({1ms, 50ms}, 0ms, 1ms, 2ms);
+    expect_pauses({1ms, 50ms}, 320ms, 5ms, 10ms);
+    expect_pauses({1ms, 50ms}, 1h, 25ms, 50ms);
+    expect_pauses({200ms, 50ms}, 1h, 200ms, 200ms);
+}
+
+TEST(PublishedLease, StaysEndedIfARenewalIsAnsweredTooLate) {
+    published_lease lease{10s};
+    lease.update(20s, 9s);
+    EXPECT_TRUE(lease.is_valid(19s));
+    lease.update(30s, 20s);
+    EXPECT_FALSE(lease.is_valid(20s));
+    lease.update(30s, 19s);  // The renewing thread was paused after it had read the clock.
+    EXPECT_FALSE(lease.is_valid(21s));
 }
 
 TEST(UnconfirmedReleases, AreBoundedAndEndWithTheirTtl) {

@@ -207,10 +207,10 @@ TEST_F(HelperLock, IsNotAwaitedBeyondTheCallersDeadline) {
     EXPECT_TRUE(takes_between(50ms, 500ms, [&] { EXPECT_TRUE(permits.try_acquire_for(50ms).empty()); }));
 }
 
-TEST_F(HelperLock, IsPolledWithBackoffAfterItsWait) {
+TEST_F(HelperLock, IsPolledByAWaitLikeAnyBusyLock) {
     raw.set("lock:thing", "crashed", 60s);
-    EXPECT_TRUE(guarded_semaphore(proxied, "thing", 1, {}, {.wait = 100ms}).try_acquire_for(3s).empty());
-    EXPECT_LE(proxy.commands("SET"), 130U);
+    EXPECT_TRUE(guarded_semaphore(proxied, "thing", 1, {}, {.wait = 1h}).try_acquire_for(3s).empty());
+    EXPECT_LE(proxy.commands("SET"), 270U);
 }
 
 TEST_F(HelperLock, FailsAnAttemptThatOutlastsItsTtl) {

@@ -3,6 +3,7 @@
 /// @file
 /// The interface that all locks and semaphores of the basic tier share.
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -15,16 +16,27 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The default for the `stop` parameter of a wait.
+struct never_stop {
+    [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
+};
+
+}  // namespace detail
+
 namespace basic {
 
 /// The base class of all basic primitives. Each of them implements one attempt, try_claim(), and this class adds
 /// waiting, error handling and the guard.
 ///
-/// Waiting clients poll with exponential backoff, so they are not served in FIFO order. A busy lock is reported as an
+/// Waiting clients poll, more rarely as time goes on, so they are not served in FIFO order. A busy lock is reported as an
 /// empty guard. A failure is an error that names the key, and whose in_doubt() is true if the lock may remain taken
 /// until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
 ///
-/// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline.
+/// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline. To cancel
+/// it, pass a `std::stop_token` or any other object with a thread-safe `stop_requested()`. That is checked before each
+/// attempt, and at least every 50 ms in between.
 ///
 /// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it, and a waiting thread
 /// does not occupy the connection between its attempts.
@@ -35,42 +47,54 @@ public:
 
     /// Waits for as long as the lock is busy.
     ///
+    /// @param stop Cancels the wait.
     /// @return a guard that holds the lock.
+    /// @throws error with errc::stopped if the wait is canceled, so that the caller cannot go on without the lock.
     /// @throws error if Redis is unavailable at the first attempt, or rejects a command permanently.
-    guard acquire() const { return try_acquire_until((clock::time_point::max)()); }
+    template <class Stop = detail::never_stop>
+    guard acquire(const Stop& stop = {}) const {
+        guard held = try_acquire_until((clock::time_point::max)(), stop);
+        if (held.empty()) throw store_->cannot("acquire", {errc::stopped, "the wait was canceled"});
+        return held;
+    }
 
     /// Makes a single attempt, without waiting for a holder. A stale connection is replaced if possible.
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
-    guard try_acquire() const { return checked_attempt((milliseconds::max)()); }
+    guard try_acquire() const { return checked_attempt(true); }
 
     /// Makes at least one attempt, and repeats it until it succeeds or `wait` has passed.
     ///
     /// @param wait The timeout, which is rounded up to milliseconds.
-    /// @return a guard that holds the lock, or an empty guard if it stayed busy.
+    /// @param stop Cancels the wait.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy or the wait was canceled.
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
-    template <class Rep, class Period>
-    guard try_acquire_for(std::chrono::duration<Rep, Period> wait) const {
-        return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)));
+    template <class Rep, class Period, class Stop = detail::never_stop>
+    guard try_acquire_for(std::chrono::duration<Rep, Period> wait, const Stop& stop = {}) const {
+        return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)), stop);
     }
 
     /// Makes at least one attempt, and repeats it until it succeeds or `deadline` has passed. An attempt that
     /// has started is completed, so a slow server delays the return.
     ///
     /// @param deadline The time at which to give up, on any clock.
-    /// @return a guard that holds the lock, or an empty guard if it stayed busy.
+    /// @param stop Cancels the wait.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy or the wait was canceled.
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
-    template <class Clock, class Duration>
-    guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline) const {
-        guard held = checked_attempt(detail::time_left_until(deadline));
+    template <class Clock, class Duration, class Stop = detail::never_stop>
+    guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
+        if (stop.stop_requested()) return {};
+        const auto start = clock::now();
+        guard held = checked_attempt(false);
         detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
-        while (held.empty()) {
-            const auto pause = waiting.next_pause(detail::time_left_until(deadline));
+        while (held.empty() && !stop.stop_requested()) {
+            const auto pause = waiting.next_pause(clock::now() - start, detail::time_left_until(deadline));
             if (!pause) break;
-            std::this_thread::sleep_for(*pause);
+            sleep_unless_stopped(*pause, stop);
+            if (stop.stop_requested()) break;
             try {
-                held = checked_attempt(milliseconds::zero());  // From now on, this loop does all the waiting.
+                held = checked_attempt(false);
                 waiting.on_answer();
             } catch (const error& failure) {
                 waiting.on_failure(failure);
@@ -108,7 +132,7 @@ public:
 
 protected:
     /// @cond INTERNAL
-    acquirable(std::shared_ptr<const detail::holder_store> holders, detail::backoff polling) noexcept
+    acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept
         : store_(std::move(holders)), polling_(polling) {}
     acquirable(const acquirable&) = default;
     acquirable& operator=(const acquirable&) = default;
@@ -130,18 +154,27 @@ private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
 
-    /// Makes one attempt. A primitive that has to wait before it can call claim() does so for at most `max_wait`.
-    virtual guard attempt(milliseconds /*max_wait*/) const { return claim(); }
+    /// Makes one attempt. `is_only_attempt` allows a primitive to wait briefly before it can call claim().
+    virtual guard attempt(bool /*is_only_attempt*/) const { return claim(); }
+
+    template <class Stop>
+    static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {
+        while (pause.count() > 0 && !stop.stop_requested()) {
+            const auto slice = std::min<clock::duration>(pause, default_max_poll);
+            std::this_thread::sleep_for(slice);
+            pause -= slice;
+        }
+    }
 
     // An attempt gets a second chance if it may have found the lock taken by an earlier one whose release has only now
     // been confirmed, or if connecting has used up its lease.
-    guard checked_attempt(milliseconds max_wait) const try {
+    guard checked_attempt(bool is_only_attempt) const try {
         const auto earlier_releases = store_->unconfirmed().finished_count();
-        guard held = attempt(max_wait);
+        guard held = attempt(is_only_attempt);
         const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
         if (may_be_free_now || is_expired(held)) {
             held.release();
-            held = attempt(milliseconds::zero());
+            held = attempt(is_only_attempt);
         }
         if (!is_expired(held)) return held;
         const bool may_remain = held.release() == release_result::unknown;
@@ -169,7 +202,9 @@ private:
         try {
             const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
             if (!is_granted) return {};
-            return guard{store_, owner, lease_end};
+            guard held{store_, owner, lease_end};
+            held.lease_.replies = std::move(requests.replies);
+            return held;
         } catch (const error& failure) {
             if (!requests.has_begun() && !failure.in_doubt()) throw;
             store_->release_later(owner);
@@ -185,7 +220,7 @@ private:
     }
 
     std::shared_ptr<const detail::holder_store> store_;
-    detail::backoff polling_;
+    detail::poll_schedule polling_;
 };
 
 }  // namespace basic

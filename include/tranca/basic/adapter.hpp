@@ -48,6 +48,7 @@ enum class delivery {
 struct adapter {
     command_function run;                   ///< Runs one command.
     delivery sends = delivery::may_resend;  ///< Whether `run` may send a command twice.
+    bool is_thread_safe = false;            ///< Whether the thread of a renewing_guard may use the client too.
 
     /// Lends a context, and is used if `run` is empty. pool_adapter() sets it.
     std::function<std::shared_ptr<redisContext>()> borrow{};
@@ -61,7 +62,7 @@ struct adapter {
 ///
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
 ///     returns it to the pool. It may block or throw, is called again for up to a second while it returns null,
-///     and must be thread-safe if threads share the connection.
+///     and must be thread-safe if threads or a renewing_guard share the connection.
 /// @return the argument for the constructor of connection.
 template <class Borrow>
 [[nodiscard]] adapter pool_adapter(Borrow borrow) {
@@ -70,7 +71,7 @@ template <class Borrow>
         const std::shared_ptr<handle_type> handle{new handle_type(borrow())};  // A handle need not be movable.
         return std::shared_ptr<redisContext>{handle, handle->get()};
     };
-    return {nullptr, delivery::at_most_once, lend};
+    return {nullptr, delivery::at_most_once, true, lend};
 }
 
 /// Adapts a pool that lends plain pointers, in the same way as the other overload.

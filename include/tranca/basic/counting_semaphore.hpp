@@ -31,7 +31,8 @@ public:
 
 protected:
     /// @cond INTERNAL
-    counting_semaphore(std::shared_ptr<const detail::holder_store> permits, std::int64_t count, detail::backoff polling)
+    counting_semaphore(std::shared_ptr<const detail::holder_store> permits, std::int64_t count,
+                       detail::poll_schedule polling)
         : acquirable(std::move(permits), polling), limit_(count) {
         if (count <= 0)
             throw error(errc::invalid_argument, "limit (" + std::to_string(count) + ") must be greater than 0");

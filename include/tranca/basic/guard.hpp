@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,10 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
+namespace detail {
+class guard_renewer;
+}
+
 namespace basic {
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
@@ -27,7 +32,7 @@ namespace basic {
 /// @endcode
 ///
 /// The release is an atomic Lua check-and-delete, so it never frees a lock that now belongs to someone else. The lease
-/// is not renewed automatically, so work that may outlast the TTL has to call extend().
+/// is not renewed automatically, so work that may outlast the TTL has to call extend() or use a renewing_guard.
 ///
 /// A guard is move-only. Any thread may use it, but only one at a time. It may outlive its lock object, but not its
 /// connection. After fork(), the lock stays with the parent, and the child's copy of the guard is false and releases
@@ -77,6 +82,14 @@ public:
     [[nodiscard, deprecated("a temporary guard releases its lock at once; use detach()")]] std::string owner_token()
         const&& {
         return lease_.owner;
+    }
+
+    /// Returns an array with the replies to the commands of px_lock::reading(), from when the lock was acquired.
+    /// @throws error with errc::invalid_argument if the guard is empty, or its lock has no such commands.
+    [[nodiscard]] reply replies() const {
+        if (empty() || !lease_.replies)
+            throw error(errc::invalid_argument, "the guard was not acquired with reading()");
+        return *lease_.replies;
     }
 
     /// Returns the time at which the guard turns false unless it is extended, or a past time if it is false.
@@ -179,6 +192,7 @@ public:
 
 private:
     friend class acquirable;
+    friend class detail::guard_renewer;
 
     struct lease {
         std::string owner;
@@ -188,6 +202,7 @@ private:
         bool was_given_up_in_time;  // The lease was still valid at the first call of release().
         bool is_release_in_doubt;   // An earlier release may have run.
         bool may_release_later;     // A failed release is still to be handed to the connection.
+        std::optional<reply> replies;
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept

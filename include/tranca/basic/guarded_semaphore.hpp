@@ -3,7 +3,6 @@
 /// @file
 /// A semaphore whose acquire attempts are serialized by a lock.
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -66,15 +65,15 @@ private:
         return {server, name, options};
     }
 
-    guard attempt(milliseconds max_wait) const override {
-        const auto deadline = detail::deadline_after((std::min)(lock_wait_, max_wait));
-        detail::backoff polling{milliseconds{1}, milliseconds{8}};  // The lock is held for only three round trips.
+    // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
+    guard attempt(bool is_only_attempt) const override {
+        const auto deadline = detail::deadline_after(is_only_attempt ? lock_wait_ : milliseconds::zero());
+        detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
             auto outcome = attempt_under_lock();
             if (outcome) return std::move(*outcome);
-            const auto time_left = detail::time_left_until(deadline);
-            if (time_left <= milliseconds::zero()) return {};
-            std::this_thread::sleep_for(polling.next_pause(time_left));
+            if (clock::now() >= deadline) return {};
+            std::this_thread::sleep_for(polling.next_pause());
         }
     }
 

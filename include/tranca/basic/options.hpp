@@ -77,17 +77,17 @@ struct connection_options {
 /// Configures a naive_lock, which has no TTL.
 struct naive_lock_options {
     std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
-    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
-    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
 /// Configures a timeout_lock or a px_lock.
 struct lock_options {
     timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
     std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
-    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
     std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
-    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
 /// The clock with which a semaphore timestamps and expires permits. Tests replace it to simulate clock skew.
@@ -98,15 +98,15 @@ using wall_clock = std::function<std::chrono::system_clock::time_point()>;
 struct semaphore_options {
     timespan ttl{milliseconds{10'000}};   ///< How long a permit lasts unless guard::extend() is called.
     std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
-    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
     wall_clock now{};                     ///< The clock to read, or empty for std::chrono::system_clock.
-    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
 /// Configures the lock that a guarded_semaphore holds during each attempt.
 struct helper_lock_options {
     timespan ttl{milliseconds{10'000}};  ///< The lock's TTL. An attempt that outlasts it gets no permit.
-    timespan wait{milliseconds{2'000}};  ///< How long an attempt waits for the lock while permits are free.
+    timespan wait{milliseconds{2'000}};  ///< How long try_acquire() waits for the lock while permits are free.
     std::string prefix = "lock:";        ///< Precedes the name in the lock's key. All clients must use the same one.
 };
 
@@ -114,9 +114,9 @@ struct helper_lock_options {
 struct atomic_semaphore_options {
     timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
     std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
-    timespan poll{milliseconds{1}};      ///< The first pause between attempts while waiting.
+    timespan poll{milliseconds{1}};      ///< The shortest pause between attempts while waiting.
     std::string prefix = "atomic-semaphore:";  ///< The key is the prefix followed by the name.
-    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
+    timespan max_poll{default_max_poll};       ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
 }  // namespace basic

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include <tranca/basic/acquirable.hpp>
+#include <tranca/detail/basic/claim_and_read.hpp>
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
@@ -41,12 +42,40 @@ public:
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
+    /// Returns a handle to the same lock whose acquire also runs `reads`, so that an update takes two round trips.
+    ///
+    /// @code
+    /// const tranca::basic::px_lock invoices{connection, "invoices"};
+    /// auto held = invoices.reading({{"GET", "invoices:last"}}).acquire();
+    /// const auto last = held.replies()[0];
+    /// held.commit({{"SET", "invoices:last", last.is_nil() ? 1 : std::stoi(last.text()) + 1}});
+    /// @endcode
+    ///
+    /// The commands run in the script that takes the lock, with the limits of guard::transaction(). If one of them
+    /// fails, the acquire throws an error with its index, and leaves no lock behind.
+    ///
+    /// @param reads One or more commands that only read, such as GET, HGETALL or ZSCORE. They follow any that this
+    ///     object already has.
+    /// @return the handle, whose guards have the results in guard::replies().
+    /// @throws error with errc::invalid_argument for a command that is not known to be read-only, or if the connection
+    ///     forwards with delivery::may_resend.
+    [[nodiscard]] px_lock reading(const command_list& reads) const try {
+        detail::require_reads(store(), detail::words_of(reads));
+        px_lock result = *this;
+        result.reads_.insert(result.reads_.end(), reads.begin(), reads.end());
+        return result;
+    } catch (const error& failure) {
+        throw store().cannot("read under", failure);
+    }
+
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), ttl_ms_, detail::words_of(reads_));
         return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
     }
 
     std::string ttl_ms_;
+    command_list reads_;
 };
 
 }  // namespace basic

@@ -29,7 +29,7 @@ template <class Client>
         if (process != detail::os::cached_process_id()) throw error(errc::forked, "the redis-plus-plus client");
         return detail::run_on_redis_plus_plus(client, command, key);
     };
-    return {run, delivery::at_most_once};
+    return {run, delivery::at_most_once, true};
 }
 
 }  // namespace basic

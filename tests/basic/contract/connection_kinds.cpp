@@ -59,7 +59,7 @@ private:
 std::shared_ptr<basic::connection> function(const address& server, milliseconds timeout) {
     return connection_on(std::make_shared<application_client>(server, timeout), [](application_client& client) {
         const auto run = [&client](const auto& command, std::string_view) { return client.run(command); };
-        return basic::adapter{run, basic::delivery::at_most_once};
+        return basic::adapter{run, basic::delivery::at_most_once, true};
     });
 }
 

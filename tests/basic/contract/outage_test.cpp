@@ -113,6 +113,19 @@ TEST_P(Outage, IsPolledWithBackoffAndThrownAtTheDeadline) {
     EXPECT_LE(proxy.commands("SET"), 20U);
 }
 
+TEST_P(Outage, DoesNotDelayAWaitThatIsStopped) {
+    struct {
+        bool stop_requested() const { return clock::now() > at; }
+        clock::time_point at = clock::now() + 5s;
+    } const stop{};
+    inspect({"SET", lock.main_key(), "another program"});
+    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(1h, stop); });
+    std::this_thread::sleep_for(300ms);
+    const auto outage = rejecting_writes();
+    EXPECT_TRUE(waiter.get().empty());
+    EXPECT_LT(clock::now(), stop.at + 200ms);
+}
+
 TEST_P(Outage, EndsAWaitIfItIsPermanent) {
     inspect({"SET", lock.main_key(), "another program"});
     auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(1min); });

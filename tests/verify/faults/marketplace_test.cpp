@@ -33,14 +33,26 @@ return count == redis.call('HLEN', 'funds') and '' or 'an item is missing'
 )lua";
 
 struct basic_tier {
-    basic::guard acquire(const std::string& item) { return basic::px_lock{redis, item, {.ttl = ttl}}.acquire(); }
+    basic::guard acquire(const std::string& item, const command_list& /*reads*/) {
+        return basic::px_lock{redis, item, {.ttl = ttl}}.acquire();
+    }
+
+    basic::connection redis;
+};
+
+struct basic_tier_with_reading {
+    basic::guard acquire(const std::string& item, const command_list& reads) {
+        return basic::px_lock{redis, item, {.ttl = ttl}}.reading(reads).acquire();
+    }
 
     basic::connection redis;
 };
 
 struct client_tier {
     // Without renewal, a sleeping thread loses its lease as a paused process would.
-    guard acquire(const std::string& item) const { return mutex{redis, item, {.lease = {ttl, 0s}}}.acquire(); }
+    guard acquire(const std::string& item, const command_list& /*reads*/) const {
+        return mutex{redis, item, {.lease = {ttl, 0s}}}.acquire();
+    }
 
     client redis;
 };
@@ -76,9 +88,12 @@ public:
 private:
     void trade(const std::string& item) {
         const auto inventory = "inventory:" + user_;
-        auto held = tier_.acquire(item);
-        const auto seller = direct_.command("HGET", "market", item);
-        const bool is_owner = direct_.command("SISMEMBER", inventory, item).integer() == 1;
+        const command_list reads{{"HGET", "market", item}, {"SISMEMBER", inventory, item}};
+        if (random_() % 8 == 0) link_.swallow_reply(matching_regex("'SET'"));  // Loses the replies of reading().
+        auto held = tier_.acquire(item, reads);
+        const auto replies = read(held, reads);
+        const auto seller = replies[0];
+        const bool is_owner = replies[1].integer() == 1;
         if (!held || (seller.is_nil() && !is_owner)) return;
 
         inject_fault("lock:" + item);
@@ -87,6 +102,11 @@ private:
                      {"HINCRBY", "funds", user_, "-10"},
                      {"SADD", inventory, item},
                      {"HDEL", "market", item}});
+    }
+
+    auto read(const auto& held, const command_list& reads) {
+        if constexpr (std::is_same_v<Tier, basic_tier_with_reading>) return held.replies();
+        else return direct_.transaction(reads);
     }
 
     void write(auto& held, command_list commands) {
@@ -145,7 +165,7 @@ protected:
 
     market_results results;
 };
-using tiers = ::testing::Types<basic_tier, client_tier>;
+using tiers = ::testing::Types<basic_tier, basic_tier_with_reading, client_tier>;
 TYPED_TEST_SUITE(Marketplace, tiers);
 
 TYPED_TEST(Marketplace, KeepsAllMoneyAndItemsWithCommit) {

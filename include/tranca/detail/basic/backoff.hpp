@@ -10,30 +10,47 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Exponential backoff with jitter. The interval doubles after each attempt, and a pause lasts from half of it to all
-/// of it, so that waiters that started together do not keep polling together.
+/// Returns from half of `interval` to all of it, so that clients that have started together do not stay in step.
+[[nodiscard]] inline clock::duration with_jitter(clock::duration interval) noexcept {
+    unsigned char random = 0;
+    static_cast<void>(os::fill_random(&random, 1));  // A failure only loses the jitter.
+    return interval - interval / 512 * random;
+}
+
+/// Exponential backoff with jitter, for a failure that may last.
 class backoff {
 public:
-    backoff(milliseconds poll, milliseconds max_poll)
-        : shortest_(poll), longest_((std::max)(poll, max_poll)), interval_(poll) {
+    backoff(milliseconds first, milliseconds longest) noexcept : interval_(first), longest_(longest) {}
+
+    [[nodiscard]] clock::duration next_pause() noexcept {
+        const auto pause = with_jitter(interval_);
+        interval_ = (std::min)(2 * interval_, longest_);
+        return pause;
+    }
+
+private:
+    milliseconds interval_;
+    milliseconds longest_;
+};
+
+/// The pauses of a waiter for a busy lock, which are a small fraction of the time that it has waited. With exponential
+/// backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
+class poll_schedule {
+public:
+    poll_schedule(milliseconds poll, milliseconds max_poll) : shortest_(poll), longest_(max_poll) {
         require_positive(poll, "poll");
         require_positive(max_poll, "max_poll");
     }
 
-    /// Returns the next pause, which is at most `time_left`.
-    [[nodiscard]] milliseconds next_pause(milliseconds time_left) noexcept {
-        unsigned char random = 0;
-        static_cast<void>(os::fill_random(&random, 1));  // A failure only loses the jitter.
-        const auto jitter = (interval_ / 2 + milliseconds{1}) * random / 256;
-        const auto pause = (std::max)(interval_ - jitter, shortest_);
-        interval_ = (std::min)(2 * interval_, longest_);
-        return (std::min)(pause, time_left);
+    [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
+        const auto interval = std::max<clock::duration>(waited / 32, 2 * shortest_);
+        const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
+        return std::max<clock::duration>(pause, shortest_);
     }
 
 private:
     milliseconds shortest_;
     milliseconds longest_;
-    milliseconds interval_;
 };
 
 }  // namespace detail

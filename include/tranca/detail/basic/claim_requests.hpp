@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,7 @@ public:
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
     const std::string owner;
+    std::optional<basic::reply> replies;  ///< What the algorithm has read for guard::replies().
 
 private:
     basic::reply answered(basic::reply result) noexcept {

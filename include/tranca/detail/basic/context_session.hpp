@@ -47,6 +47,7 @@ public:
 
     void discard_stale_connections() override { source_->discard_all(); }
     bool can_reconnect() const noexcept override { return source_->can_reconnect(); }
+    bool is_thread_safe() const noexcept override { return source_->is_thread_safe(); }
     bool may_resend() const noexcept override { return false; }
 
 private:

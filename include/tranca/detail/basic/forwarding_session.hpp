@@ -62,6 +62,7 @@ public:
     }
 
     bool can_reconnect() const noexcept override { return true; }
+    bool is_thread_safe() const noexcept override { return client_.is_thread_safe; }
     bool may_resend() const noexcept override { return client_.sends != basic::delivery::at_most_once; }
 
 private:

@@ -52,6 +52,7 @@ public:
 
     bool is_lent() const noexcept override { return true; }
     bool can_reconnect() const noexcept override { return false; }
+    bool is_thread_safe() const noexcept override { return false; }
 
     /// Replaces the context without touching the old one, which the application may already have freed.
     void reset(redisContext& context) {
@@ -133,7 +134,7 @@ private:
             borrowed result{borrow_(), detector.has_seen_attempt()};
             if (result.context || result.has_connected || clock::now() >= deadline) return result;
             result.context.reset();  // Gives back an empty handle.
-            std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
+            std::this_thread::sleep_for(polling.next_pause());
         }
     } catch (const std::exception& failure) {
         throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));

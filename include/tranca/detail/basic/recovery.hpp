@@ -55,8 +55,7 @@ private:
                 if (next == recovery_policy::step::give_up) throw with_effect(failure, policy.outcome());
             }
             if (next == recovery_policy::step::reconnect) redis.discard_stale_connections();
-            if (next == recovery_policy::step::pause)
-                std::this_thread::sleep_for(migration.next_pause(longest_duration));
+            if (next == recovery_policy::step::pause) std::this_thread::sleep_for(migration.next_pause());
         }
     }
 

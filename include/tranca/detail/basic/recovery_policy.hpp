@@ -73,7 +73,7 @@ private:
 /// The course of a wait after its first attempt has found the lock busy. Such a wait survives an outage.
 class wait_policy {
 public:
-    wait_policy(backoff polling, bool can_reconnect, bool has_ttl)
+    wait_policy(poll_schedule polling, bool can_reconnect, bool has_ttl)
         : polling_(polling), can_reconnect_(can_reconnect), has_ttl_(has_ttl) {}
 
     /// Records an attempt that Redis has answered.
@@ -93,13 +93,14 @@ public:
 
     /// Returns the pause before the next attempt, or nothing at the deadline.
     /// @throws error at the deadline if the last attempt has failed, because the lock is not known to be busy.
-    [[nodiscard]] std::optional<milliseconds> next_pause(milliseconds time_left) {
+    [[nodiscard]] std::optional<clock::duration> next_pause(clock::duration waited, milliseconds time_left) {
         if (time_left <= milliseconds::zero()) {
             if (outage_) throw error{outage_->failure};
             return std::nullopt;
         }
-        const auto usual = polling_.next_pause(time_left);
-        return outage_ ? (std::max)(usual, outage_->retries.next_pause(time_left)) : usual;
+        auto pause = polling_.pause_after(waited);
+        if (outage_) pause = (std::max)(pause, outage_->retries.next_pause());
+        return std::min<clock::duration>(pause, (std::min)(time_left, longest_duration));
     }
 
 private:
@@ -108,7 +109,7 @@ private:
         backoff retries;
     };
 
-    backoff polling_;
+    poll_schedule polling_;
     bool can_reconnect_;
     bool has_ttl_;
     std::optional<outage> outage_;

@@ -57,6 +57,9 @@ public:
     /// Returns whether a reply may be that of a command's second execution.
     [[nodiscard]] virtual bool may_resend() const noexcept = 0;
 
+    /// Returns whether requests may run while the application is doing something else with its context or client.
+    [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
+
     /// Runs one of the library's commands, and throws for an error reply.
     basic::reply command(const command_words& words, const hiredis::undo_command& undo = {}) {
         auto result = pipeline({words}, undo).front();

@@ -1,6 +1,7 @@
 // The implementation for Linux, macOS and FreeBSD. The last section has fallbacks for builds without linux.ipp.
 
 #include <tranca/detail/system/native.hpp>
+#include <tranca/detail/system/threads.hpp>
 
 #ifndef _WIN32
 
@@ -76,18 +77,10 @@ void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watche
 bool may_be_destroyed_by_exit(const void*) noexcept { return is_exiting; }
 
 std::thread start_thread(std::function<void()> work) {
-    sigset_t all, before;
-    sigfillset(&all);
-    // Blocking these would bypass the application's crash handler, so they stay as in the calling thread.
-    for (const int raised_by_fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT})
-        sigdelset(&all, raised_by_fault);
-    pthread_sigmask(SIG_BLOCK, &all, &before);  // The new thread inherits the mask.
-    const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
-    const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
-    return std::thread{[work = std::move(work)] {
+    return start_thread_without_signals([work = std::move(work)] {
         use_scheduling_of_main_thread();
         work();
-    }};
+    });
 }
 
 std::string make_private_directory(const std::string& prefix) {
