@@ -42,7 +42,7 @@ void run_worker(tranca::basic::connection& redis, const std::string& account) {
 int main(int argc, char** argv) try {
     tranca::basic::connection_options options;
     options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
-    options.command_timeout = 1s;              // Leaves a renewal time for a retry.
+    options.command_timeout = 500ms;           // Leaves a renewal time for a retry.
     tranca::basic::connection redis{options};  // All threads share it.
 
     std::vector<std::future<void>> workers;

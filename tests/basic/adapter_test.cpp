@@ -95,6 +95,15 @@ TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
     EXPECT_NO_THROW(repairing.connect());
 }
 
+TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
+    auto declared = pool.adapter();
+    declared.is_thread_safe = false;
+    basic::connection single{declared};
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
+        return basic::renewing_guard{basic::px_lock{single, "a"}.acquire()};
+    }));
+}
+
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
     lock.acquire().release();
     proxy.refuse_connections();

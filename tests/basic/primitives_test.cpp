@@ -227,7 +227,7 @@ TYPED_TEST(Primitive, BacksOffDuringALongWait) {
     const auto commands_per_attempt = this->proxy.commands().size();
     EXPECT_TRUE(waiter.try_acquire_for(10s).empty());
     const auto attempts = this->proxy.commands().size() / commands_per_attempt;
-    EXPECT_GE(attempts, 200U);
+    EXPECT_GE(attempts, 330U) << "a pause that doubles gives about 270";
     EXPECT_LE(attempts, 500U);
 }
 

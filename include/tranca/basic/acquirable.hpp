@@ -54,8 +54,9 @@ public:
     template <class Stop = detail::never_stop>
     guard acquire(const Stop& stop = {}) const {
         guard held = try_acquire_until((clock::time_point::max)(), stop);
-        if (held.empty()) throw store_->cannot("acquire", {errc::stopped, "the wait was canceled"});
-        return held;
+        if (!held.empty()) return held;
+        const auto outcome = store_->unconfirmed().empty() ? effect::none : effect::in_doubt;
+        throw store_->cannot("acquire", {errc::stopped, "the wait was canceled", outcome});
     }
 
     /// Makes a single attempt, without waiting for a holder. A stale connection is replaced if possible.
@@ -64,7 +65,7 @@ public:
     /// @throws error if Redis is unavailable or rejects a command.
     guard try_acquire() const { return checked_attempt(true); }
 
-    /// Makes at least one attempt, and repeats it until it succeeds or `wait` has passed.
+    /// Makes an attempt, and repeats it until it succeeds or `wait` has passed.
     ///
     /// @param wait The timeout, which is rounded up to milliseconds.
     /// @param stop Cancels the wait.
@@ -75,7 +76,7 @@ public:
         return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)), stop);
     }
 
-    /// Makes at least one attempt, and repeats it until it succeeds or `deadline` has passed. An attempt that
+    /// Makes an attempt, and repeats it until it succeeds or `deadline` has passed. An attempt that
     /// has started is completed, so a slow server delays the return.
     ///
     /// @param deadline The time at which to give up, on any clock.
@@ -154,13 +155,14 @@ private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
 
-    /// Makes one attempt. `is_only_attempt` allows a primitive to wait briefly before it can call claim().
-    virtual guard attempt(bool /*is_only_attempt*/) const { return claim(); }
+    /// Makes one attempt. `may_wait` allows a primitive to wait briefly before it can call claim().
+    virtual guard attempt(bool /*may_wait*/) const { return claim(); }
 
     template <class Stop>
     static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {
+        constexpr milliseconds stop_check_interval{50};
         while (pause.count() > 0 && !stop.stop_requested()) {
-            const auto slice = std::min<clock::duration>(pause, default_max_poll);
+            const auto slice = std::min<clock::duration>(pause, stop_check_interval);
             std::this_thread::sleep_for(slice);
             pause -= slice;
         }
@@ -168,13 +170,13 @@ private:
 
     // An attempt gets a second chance if it may have found the lock taken by an earlier one whose release has only now
     // been confirmed, or if connecting has used up its lease.
-    guard checked_attempt(bool is_only_attempt) const try {
+    guard checked_attempt(bool may_wait) const try {
         const auto earlier_releases = store_->unconfirmed().finished_count();
-        guard held = attempt(is_only_attempt);
+        guard held = attempt(may_wait);
         const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
         if (may_be_free_now || is_expired(held)) {
             held.release();
-            held = attempt(is_only_attempt);
+            held = attempt(may_wait);
         }
         if (!is_expired(held)) return held;
         const bool may_remain = held.release() == release_result::unknown;

@@ -113,7 +113,7 @@ public:
     /// @throws error with errc::invalid_argument if the adapter has no function.
     explicit connection(adapter client) {
         if (client.run || !client.borrow) session_ = std::make_unique<detail::forwarding_session>(std::move(client));
-        else use(std::make_shared<detail::application_pool>(std::move(client.borrow)));
+        else use(std::make_shared<detail::application_pool>(std::move(client)));
     }
 
     /// Forwards every command to a function.

@@ -66,8 +66,8 @@ private:
     }
 
     // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
-    guard attempt(bool is_only_attempt) const override {
-        const auto deadline = detail::deadline_after(is_only_attempt ? lock_wait_ : milliseconds::zero());
+    guard attempt(bool may_wait) const override {
+        const auto deadline = detail::deadline_after(may_wait ? lock_wait_ : milliseconds::zero());
         detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
             auto outcome = attempt_under_lock();

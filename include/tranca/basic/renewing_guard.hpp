@@ -25,11 +25,11 @@ namespace basic {
 /// @endcode
 ///
 /// The thread extends the lease after a third of it, retries until the lease ends, and ends with the guard. It blocks
-/// all signals. The guard turns false before anyone else can get the lock, even if a renewal hangs, and then stays false.
+/// all signals. The guard turns false before Redis lets the lock expire, even if a renewal hangs, and then stays false.
 ///
 /// The members are those of guard. Any thread may call `operator bool` and safe_until() at any time, and they report a
-/// false guard while another thread is in commit(). The others are for one thread at a time, and first wait for a renewal
-/// that is in progress. A renewing_guard is move-only, and must not outlive its connection. After fork(), the child's
+/// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact Redis or
+/// stop renewing first wait for a renewal in progress. A renewing_guard is move-only, and must not outlive its connection. After fork(), the child's
 /// copy is false and releases nothing.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
@@ -57,9 +57,7 @@ public:
     [[nodiscard]] bool empty() const noexcept { return renewer_ == nullptr; }
 
     /// Returns true if there is nothing left to release.
-    [[nodiscard]] bool is_released() const noexcept {
-        return !is_usable() || renewer_->use([](const guard& held) { return held.is_released(); });
-    }
+    [[nodiscard]] bool is_released() const noexcept { return !renewer_ || renewer_->held().is_released(); }
 
     /// Returns the string that identifies this holder in Redis, or an empty one if the guard is empty.
     [[nodiscard]] std::string owner_token() const { return renewer_ ? renewer_->held().owner_token() : std::string{}; }

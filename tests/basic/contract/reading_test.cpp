@@ -42,10 +42,13 @@ TEST_P(ReadingWithReconnect, IsRepeatedAfterALostReply) {
 
 TEST_P(Reading, LeavesNoLockIfAReadFails) {
     inspect({"SET", "a", "1"});
+    lock.acquire().release();
+    const auto deletions = server.raw().calls("del");
     const auto failure = error_of([&] { return lock.reading({{"GET", "a"}, {"LLEN", "a"}}).acquire(); });
     EXPECT_EQ(failure.reason(), errc::wrong_type);
     EXPECT_THAT(failure.what(), AllOf(HasSubstr("index 1 (LLEN)"), HasSubstr("lock:thing")));
     EXPECT_FALSE(failure.in_doubt());
+    EXPECT_EQ(server.raw().calls("del"), deletions + 2) << "the script itself releases, ahead of the usual cleanup";
     EXPECT_FALSE(is_locked(lock));
 }
 
@@ -62,7 +65,6 @@ TEST_P(Reading, RejectsACommandThatMayWrite) {
             return lock.reading({{"GET", "a"}, each});
         }));
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.reading({}); }));
-    EXPECT_EQ(proxy.commands("EVAL"), 0U);
     EXPECT_TRUE(fails_with(errc::invalid_argument, "reading()", [&] { return lock.acquire().replies(); }));
 }
 

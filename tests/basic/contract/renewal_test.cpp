@@ -105,6 +105,14 @@ TEST_P(Renewing, GoesOnAfterTransactionsAndAFailedCommit) {
     EXPECT_EQ(inspect({"GET", job.main_key()}), moved.owner_token());
 }
 
+TEST_P(Renewing, IsNotStarvedByTransactionsInATightLoop) {
+    renewing_guard held{job.acquire()};
+    proxy.delay_replies(100ms);
+    for (int step = 0; step < 50; ++step)
+        held.transaction({{"INCR", "steps"}});
+    EXPECT_TRUE(held);
+}
+
 TEST_P(Renewing, StopsWhenItIsDetached) {
     renewing_guard held{job.acquire()};
     const auto token = held.detach();

@@ -89,7 +89,8 @@ private:
     void trade(const std::string& item) {
         const auto inventory = "inventory:" + user_;
         const command_list reads{{"HGET", "market", item}, {"SISMEMBER", inventory, item}};
-        if (random_() % 8 == 0) link_.swallow_reply(matching_regex("'SET'"));  // Loses the replies of reading().
+        const bool loses_the_reads = std::is_same_v<Tier, basic_tier_with_reading> && random_() % 8 == 0;
+        if (loses_the_reads) link_.swallow_reply(matching_regex(" SISMEMBER "));
         auto held = tier_.acquire(item, reads);
         const auto replies = read(held, reads);
         const auto seller = replies[0];

@@ -37,7 +37,7 @@ public:
     [[nodiscard]] virtual bool can_reconnect() const noexcept { return true; }
 
     /// Returns whether a request cannot collide with the application's own use of a context.
-    [[nodiscard]] virtual bool is_thread_safe() const noexcept { return true; }
+    [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 };
 
 /// The condition on which threads wait for a context, in the order of their arrival. With a plain condition variable, a

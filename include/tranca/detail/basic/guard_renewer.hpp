@@ -71,7 +71,7 @@ public:
     /// const functions, and must not destroy this object.
     [[nodiscard]] bool is_inherited() const noexcept { return process_ != os::cached_process_id(); }
 
-    /// Returns the guard for reading what never changes, such as its owner token.
+    /// Returns the guard for reading what no renewal changes, such as its owner token.
     [[nodiscard]] const basic::guard& held() const noexcept { return held_; }
 
     /// Returns the rest of the lease, which is zero once it has ended. Never blocks.
@@ -81,10 +81,13 @@ public:
         return (std::max)(lease_.end() - now, std::chrono::nanoseconds::zero());
     }
 
-    /// Calls `action` with the guard between two renewals.
+    /// Calls `action` with the guard between two renewals. It makes one that is due itself, because calls in a tight loop
+    /// could keep the thread from getting the mutex.
     template <class Action>
     auto use(const Action& action) {
         const turn exclusive{*this};
+        if (time_until_renewal().count() <= 0) try_to_extend();
+        if (time_left().count() == 0) expire_guard();
         return action(held_);
     }
 
@@ -92,6 +95,7 @@ public:
     template <class Action>
     auto commit(const Action& action) {
         const turn exclusive{*this};
+        if (time_left().count() == 0) expire_guard();
         is_committing_ = true;
         return action(held_);
     }
@@ -110,9 +114,7 @@ public:
 private:
     // Exclusive access to the guard, whose state is published afterward.
     struct turn {
-        explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {
-            if (!self.lease_.is_valid(os::time_with_suspensions())) self.expire_guard();
-        }
+        explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {}
         ~turn() {
             self.publish();
             self.is_committing_ = false;
@@ -129,21 +131,19 @@ private:
 
     void publish() noexcept { lease_.update(end_of(held_), os::time_with_suspensions()); }
 
-    // A renewal that is answered too late makes the guard itself true again.
+    // Keeps the guard false after a renewal that was answered too late has revived it.
     void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
 
+    [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
+        return time_left() - whole_lease_ / 3 * 2;
+    }
+
     void renew_while_valid() {
-        const auto whole_lease = store_->new_lease_end() - os::time_with_suspensions();
-        const auto retry_pause = std::min<std::chrono::nanoseconds>(whole_lease / 20, milliseconds{500});
+        const auto retry_pause = std::min<std::chrono::nanoseconds>(whole_lease_ / 20, milliseconds{500});
         std::unique_lock lock{mutex_};
-        for (auto left = time_left(); left.count() > 0; left = time_left()) {
-            const auto until_renewal = left - whole_lease / 3 * 2;
-            if (until_renewal.count() > 0) {
-                changed_.wait_for(lock, until_renewal);
-                continue;
-            }
-            try_to_extend();
-            if (time_left().count() > 0) changed_.wait_for(lock, retry_pause);  // Also lets the application in.
+        while (time_left().count() > 0) {
+            if (time_until_renewal().count() <= 0) try_to_extend();
+            if (time_left().count() > 0) changed_.wait_for(lock, (std::max)(time_until_renewal(), retry_pause));
         }
     }
 
@@ -155,6 +155,7 @@ private:
     }
 
     const std::shared_ptr<const holder_store> store_;
+    const std::chrono::nanoseconds whole_lease_ = store_->new_lease_end() - os::time_with_suspensions();
     const int process_ = os::cached_process_id();
     mutable published_lease lease_;
     std::atomic<bool> is_committing_{false};

@@ -4,13 +4,13 @@
 
 #include <atomic>
 #include <exception>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include <tranca/basic/adapter.hpp>
 #include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/basic/context_source.hpp>
 #include <tranca/detail/basic/process_local.hpp>
@@ -82,7 +82,7 @@ private:
 /// The application's pool, which replaces a context whose `err` is set.
 class application_pool final : public context_source {
 public:
-    explicit application_pool(std::function<std::shared_ptr<redisContext>()> borrow) : borrow_(std::move(borrow)) {}
+    explicit application_pool(basic::adapter pool) : pool_(std::move(pool)) {}
 
     // After a restart or an idle timeout, the server has closed all the contexts.
     context_loan take() override {
@@ -100,6 +100,7 @@ public:
     }
 
     bool is_lent() const noexcept override { return true; }
+    bool is_thread_safe() const noexcept override { return pool_.is_thread_safe; }
 
 private:
     struct borrowed {
@@ -131,7 +132,7 @@ private:
         backoff polling{milliseconds{1}, milliseconds{20}};
         for (;;) {
             const os::connect_detector detector;
-            borrowed result{borrow_(), detector.has_seen_attempt()};
+            borrowed result{pool_.borrow(), detector.has_seen_attempt()};
             if (result.context || result.has_connected || clock::now() >= deadline) return result;
             result.context.reset();  // Gives back an empty handle.
             std::this_thread::sleep_for(polling.next_pause());
@@ -143,7 +144,7 @@ private:
         throw error(errc::connect_failed, "the connection pool threw an unknown exception");
     }
 
-    const std::function<std::shared_ptr<redisContext>()> borrow_;
+    const basic::adapter pool_;
     std::atomic<clock::time_point> next_discard_{(clock::time_point::min)()};
 };
 

@@ -44,6 +44,7 @@ public:
     }
 
     bool is_lent() const noexcept override { return false; }
+    bool is_thread_safe() const noexcept override { return true; }
 
 private:
     static constexpr std::chrono::seconds max_idle_time{30};
