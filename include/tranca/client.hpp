@@ -76,7 +76,8 @@ struct client_options {
     std::function<tranca::credentials()> sentinel_credentials{};
 
     /// How many of this client's waiters may be queued on the server for one semaphore or shared_mutex. Further ones
-    /// wait in this process, in FIFO order and at no cost to Redis. The value must be positive.
+    /// wait in this process, at no cost to Redis. Waits of up to ten seconds have a separate allowance
+    /// of eight times as many. The value must be positive.
     std::size_t max_queued_waiters = 256;
 };
 

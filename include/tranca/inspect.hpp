@@ -92,7 +92,7 @@ struct lock_state {
 
     /// The number of waiters that are queued on the server. A crashed waiter is counted for up to 20 s. All threads of
     /// one client that wait for a mutex count as one waiter, unless the mutex uses fairness::strict.
-    /// For a semaphore or shared_mutex, each client counts with at most client_options::max_queued_waiters.
+    /// For a semaphore or shared_mutex, those that client_options::max_queued_waiters holds back are not counted.
     std::int64_t waiters = 0;
     std::optional<std::int64_t> limit{};  ///< The limit that the server has recorded for a semaphore.
 

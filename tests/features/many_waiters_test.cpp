@@ -78,29 +78,95 @@ TEST_F(ManyWaiters, TimeOutAndAreCanceledWithoutRequests) {
     start(permits, 100);
     ASSERT_TRUE(wait_until_subscribed(2));
     proxy.forget_commands();
-    start(permits, 100, 500ms);
-    EXPECT_TRUE(takes_between(400ms, 1s, [&] { EXPECT_TRUE(loop.run_until(5s, [&] { return finished == 100; })); }));
+    start(permits, 100, 11s);
+    EXPECT_TRUE(takes_between(10s, 12s, [&] { EXPECT_TRUE(loop.run_until(20s, [&] { return finished == 100; })); }));
     stop.request_stop();
     ASSERT_TRUE(all_finish_within(1s));
     EXPECT_EQ(failed, 0);
     EXPECT_THAT(tickets_on(raw), IsEmpty());
-    EXPECT_LT(proxy.commands().size(), 20U);
+    EXPECT_LT(proxy.commands().size(), 30U);
 }
 
 TEST_F(ManyWaiters, SendLittleIfTheyShareADeadline) {
     start(permits, 5'000, 1s);
-    ASSERT_TRUE(wait_until_subscribed(2));
+    ASSERT_TRUE(wait_until_subscribed(16));
     proxy.forget_commands();
     ASSERT_TRUE(all_finish_within(2s));
     EXPECT_EQ(failed, 0);
     EXPECT_LT(proxy.commands().size(), 1'000U);
 }
 
+// The other client's workers keep the server's queue longer than the time that FIFO admission would leave to a waiter.
+TEST_F(ManyWaiters, GetAShareOfThePermitsIfMostOfThemTimeOut) {
+    held.release();
+    const client other{server.url()};
+    std::vector<std::jthread> workers;
+    for (int i = 0; i < 8; ++i) {
+        workers.emplace_back([&](const std::stop_token& end) {
+            while (const auto permit = semaphore{other, "thing", 1}.try_acquire_for(1h, end))
+                std::this_thread::sleep_for(1s);
+        });
+    }
+    const auto offer_load = [&](int seconds) {
+        for (int i = 0; i < seconds; ++i) {
+            start(permits, 5, 12s);
+            static_cast<void>(loop.run_until(1s, [] { return false; }));
+        }
+    };
+    offer_load(30);
+    served.clear();
+    offer_load(40);
+    EXPECT_GE(served.size(), 3U);
+    stop.request_stop();
+    ASSERT_TRUE(all_finish_within(generous_timeout));
+}
+
+TEST_F(ManyWaiters, ThatReadWithShortTimeoutsJoinTheSamePhase) {
+    const client other{server.url()};
+    const shared_mutex theirs{other, "prices"};
+    auto writing = theirs.acquire();
+    start(shared_mutex{redis, "prices"}.shared(), 16, 3s);
+    ASSERT_TRUE(wait_until_queued(16));
+    const std::jthread next_writer{[&](const std::stop_token& end) {
+        const auto lasting = theirs.try_acquire_for(1h, end);
+        std::this_thread::sleep_for(4s);
+    }};
+    ASSERT_TRUE(wait_until_queued(17));
+    writing.release();
+    ASSERT_TRUE(all_finish_within(generous_timeout));
+    EXPECT_EQ(served.size(), 16U);
+}
+
+TEST_F(ManyWaiters, OfDifferentWeightsAllQueueBelowTheBound) {
+    const client other{server.url(), {.max_queued_waiters = 8}};
+    const semaphore large{other, "large", 5};
+    const auto all = large.weighted(5).acquire();
+    start(large.weighted(2), 1);
+    start(large, 7);
+    EXPECT_TRUE(wait_until_queued(8));
+}
+
+TEST_F(ManyWaiters, WithShortTimeoutsAreNotHeldBackByLongWaits) {
+    start(permits, 10);
+    start(permits, 20, 5s);
+    EXPECT_TRUE(wait_until_queued(2 + 16));
+}
+
+TEST_F(ManyWaiters, ThatAreTooHeavyDoNotBlockLightOnes) {
+    const semaphore large{redis, "large", 5};
+    auto all = large.weighted(5).acquire();
+    start(large.weighted(4), 10);
+    ASSERT_TRUE(wait_until_queued(2));
+    large.set_limit(2);
+    all.release();
+    EXPECT_TRUE(large.try_acquire_for(20s));
+}
+
 TEST_F(ManyWaiters, AreNotToldThatAFreeLockIsBusy) {
     proxy.delay_replies(100ms);
-    start(semaphore{redis, "plenty", 100}, 20, 50ms);
+    start(semaphore{redis, "plenty", 100}, 40, 50ms);
     ASSERT_TRUE(all_finish_within(generous_timeout));
-    EXPECT_EQ(served.size(), 20U);
+    EXPECT_EQ(served.size(), 40U);
 }
 
 TEST_F(ManyWaiters, SurviveAnOutageOrReportItAtTheirDeadline) {
@@ -115,13 +181,14 @@ TEST_F(ManyWaiters, SurviveAnOutageOrReportItAtTheirDeadline) {
 
 TEST_F(ManyWaiters, DoNotFloodAFailingServerAtTheirDeadline) {
     const fake_server loading_server{always_error("LOADING the dataset")};
-    start(permits, 500, 5s);
-    ASSERT_TRUE(wait_until_subscribed(2));
+    start(permits, 1'000, 5s);
+    start(permits, 1'000, 11s);
+    ASSERT_TRUE(wait_until_subscribed(16 + 2));
     proxy.redirect(loading_server.where());
     proxy.reset_connections();
-    ASSERT_TRUE(all_finish_within(7s));
-    EXPECT_EQ(failed, 500);
-    EXPECT_LT(proxy.commands(script_call(scripts::semaphore_acquire)), 250U);
+    ASSERT_TRUE(all_finish_within(13s));
+    EXPECT_EQ(failed, 2'000);
+    EXPECT_LT(proxy.commands(script_call(scripts::semaphore_acquire)), 1'000U);
 }
 
 TEST_F(ManyWaiters, FailTogetherIfTheServerWasNeverReached) {

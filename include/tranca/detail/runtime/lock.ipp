@@ -164,7 +164,8 @@ task<std::optional<holding>> single_key_lock::acquire_keys(wait_context& request
 
 task<std::optional<holding>> single_key_lock::acquire_when_admitted(wait_context& requester,
                                                                     clock::time_point deadline) const {
-    ticket_limiter::place place{context().client().tickets(), context().name().bytes(), requester, deadline};
+    ticket_limiter::place place{context().client().tickets(), context().name().bytes(),
+                                context().commands_of().weight(), requester, deadline};
     const bool is_admitted = co_await place.wait_for_admission();
     if (!is_admitted) co_return std::nullopt;
     try {

@@ -7,22 +7,38 @@
 
 namespace tranca::inline TRANCA_ABI::detail {
 
-ticket_limiter::place::place(ticket_limiter& limiter, std::string_view key, wait_context& requester,
-                             clock::time_point deadline)
-    : limiter_(limiter), requester_(requester), deadline_(deadline) {
-    place_list node{this};  // Allocated first, so that a failure leaves no empty entry in the map.
+constexpr std::size_t short_wait_allowance = 8;  // As a multiple of max_queued_waiters.
+
+ticket_limiter::place::place(ticket_limiter& limiter, std::string_view key, std::int64_t weight,
+                             wait_context& requester, clock::time_point deadline)
+    : limiter_(limiter),
+      requester_(requester),
+      deadline_(deadline),
+      is_short_(deadline <= deadline_after(max_ticket_ttl)) {
+    // Allocated first, so that a failure leaves no empty entry in a map.
+    place_list node{this};
+    weight_map own_weight;
+    own_weight.try_emplace(weight);
+
     position_ = node.begin();
     const std::lock_guard lock{limiter_.mutex_};
-    lock_ = limiter_.locks_.try_emplace(std::string{key}).first;
+    lock_ = limiter_.locks_.try_emplace({std::string{key}, is_short_}).first;
+    weight_ = lock_->second.insert(own_weight.extract(weight)).position;
     list_ = &waiters().waiting;
     list_->splice(list_->end(), node);
 }
 
 ticket_limiter::place::~place() {
     const std::lock_guard lock{limiter_.mutex_};
+    const auto now = clock::now();
+    const bool was_too_late = was_held_back_ && list_ == &waiters().admitted && now >= deadline_;
     list_->erase(position_);
+    auto& waiting = waiters().waiting;
+    if (was_too_late && !waiting.empty() && has_free_ticket() && waiting.back()->deadline_ > waiting.front()->deadline_)
+        admit(*waiting.back(), now);
     admit_waiters();
-    if (waiters().admitted.empty() && waiters().uncounted.empty()) limiter_.locks_.erase(lock_);
+    if (waiters().admitted.empty() && waiters().uncounted.empty()) lock_->second.erase(weight_);
+    if (lock_->second.empty()) limiter_.locks_.erase(lock_);
 }
 
 task<bool> ticket_limiter::place::wait_for_admission() {
@@ -36,6 +52,7 @@ task<bool> ticket_limiter::place::wait_for_admission() {
             if (waiters().failure) throw not_in_doubt(*waiters().failure);
             co_return !waiters().is_busy;  // The lock may be free, which one attempt finds out.
         }
+        was_held_back_ = true;
         const auto next_check = waiters().admitted.front()->active_at_ + max_ticket_ttl;
         lock.unlock();
         co_await requester_.wait_until(std::min(deadline_, next_check));
@@ -87,12 +104,26 @@ void ticket_limiter::place::admit_waiters() noexcept {
     const auto now = clock::now();
     while (!admitted.empty() && now >= admitted.front()->active_at_ + max_ticket_ttl)
         admitted.front()->move_to(waiters().uncounted);
-    while (!waiting.empty() && admitted.size() < limiter_.max_tickets_) {
-        auto& next = *waiting.front();
-        next.active_at_ = now;
-        next.move_to(admitted);
-        if (&next != this) next.requester_.get_waker()->wake();
-    }
+    while (!waiting.empty() && has_free_ticket())
+        admit(*waiting.front(), now);
+}
+
+void ticket_limiter::place::admit(place& next, clock::time_point now) noexcept {
+    next.active_at_ = now;
+    next.move_to(waiters().admitted);
+    if (&next != this) next.requester_.get_waker()->wake();
+}
+
+// Once the allowance is used up, a weight that has less than an equal share still gets tickets.
+bool ticket_limiter::place::has_free_ticket() const noexcept {
+    const auto is_allowed = [this](std::size_t tickets) {
+        return tickets / (is_short_ ? short_wait_allowance : 1) < limiter_.max_tickets_;
+    };
+    const auto& weights = lock_->second;
+    std::size_t tickets = 0;
+    for (const auto& each : weights)
+        tickets += each.second.admitted.size();
+    return is_allowed(tickets) || is_allowed(waiters().admitted.size() * weights.size());
 }
 
 }  // namespace tranca::inline TRANCA_ABI::detail
