@@ -38,6 +38,64 @@ TEST_F(ClientConnections, ConnectsLazilyAndOnlyOnce) {
     EXPECT_NO_THROW(client{address::tcp(1).url()}) << "the constructor must not connect";
 }
 
+class ManyCommits : public ClientConnections {
+protected:
+    void commit_on_64_threads() {
+        proxy.delay_replies(20ms);
+        std::vector<std::jthread> threads;
+        for (int i = 0; i < 64; ++i) {
+            threads.emplace_back([this, i] {
+                auto held = mutex{redis, "record:" + std::to_string(i)}.acquire();
+                EXPECT_NO_THROW(redis.command("GET", "count"));
+                EXPECT_NO_THROW(held.commit({{"INCR", "count"}}));
+            });
+        }
+        threads.clear();
+        EXPECT_EQ(raw.get("count"), "64");
+    }
+
+    client redis{proxy.url()};
+};
+
+TEST_F(ManyCommits, ShareSixteenConnections) {
+    commit_on_64_threads();
+    EXPECT_LE(proxy.connections_seen(), 16U + 2U);
+}
+
+TEST_F(ManyCommits, ShareFewerConnectionsIfTheServerIsFull) {
+    open_connections(redis, 4);
+    mutex{redis, "warm-up"}.acquire().release();
+    const auto full = too_many_clients(server);
+    commit_on_64_threads();
+}
+
+TEST_F(ManyCommits, AreNotLeftInDoubtByOverload) {
+    client impatient{proxy.url() + short_timeouts};
+    proxy.delay_replies(300ms);
+    std::atomic<int> failures{0};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 100; ++i) {
+        threads.emplace_back([&] {
+            const auto failure = thrown_by([&] { return impatient.command("INCR", "count"); });
+            if (failure) ++failures;
+            EXPECT_FALSE(failure && failure->in_doubt());
+        });
+    }
+    threads.clear();
+    EXPECT_GT(failures, 0);
+    EXPECT_EQ(raw.get("count"), std::to_string(100 - failures));
+}
+
+TEST_F(ManyCommits, AreNotHeldUpByBlockingCommands) {
+    std::vector<std::jthread> consumers;
+    for (int i = 0; i < 20; ++i)
+        consumers.emplace_back([&] { EXPECT_FALSE(redis.command("BLPOP", "jobs", 0).is_nil()); });
+    EXPECT_TRUE(eventually(1s, [&] { return raw.info("blocked_clients") == "20"; }));
+    commit_on_64_threads();
+    for (int i = 0; i < 20; ++i)
+        raw.checked_command({"LPUSH", "jobs", "last"});
+}
+
 TEST_F(ClientConnections, RespectsMaxIdleConnections) {
     for (const std::size_t limit : {0U, 3U}) {
         client redis{server.url(), {.max_idle_connections = limit}};

@@ -67,6 +67,14 @@ using command_words = std::vector<std::string_view>;
     return command.size();
 }
 
+/// Returns whether a command may wait on the server for something to happen.
+[[nodiscard]] inline bool may_block(const command_words& command) noexcept {
+    if (is_one_of(command.front(), {"XREAD", "XREADGROUP"}))
+        return index_after(command, 1, {"BLOCK"}) < index_after(command, 1, {"STREAMS"});
+    return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
+                                       "BZMPOP", "WAIT", "WAITAOF"});
+}
+
 /// Returns the keys of a command. Other commands, such as a module's or BLPOP, are assumed to start with their only
 /// key.
 [[nodiscard]] inline command_words keys_of(const command_words& command) {

@@ -26,15 +26,11 @@ inline void require_scriptable(const command_words& command) {
     if (command.size() > max_words)
         throw error(errc::invalid_argument,
                     printable(name, 30) + " has more than 7900 arguments; split it into several commands");
-    const bool is_blocking = is_one_of(name, {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN",
-                                              "BZPOPMAX", "BZMPOP", "WAIT", "WAITAOF"});
-    const bool is_blocking_read = is_one_of(name, {"XREAD", "XREADGROUP"}) &&
-                                  index_after(command, 1, {"BLOCK"}) < index_after(command, 1, {"STREAMS"});
     const bool is_administrative =
         is_one_of(name, {"ACL",       "BGREWRITEAOF", "BGSAVE",  "CLIENT",   "CLUSTER",  "CONFIG",  "DEBUG",
                          "FAILOVER",  "FLUSHALL",     "FLUSHDB", "FUNCTION", "LATENCY",  "MIGRATE", "MODULE",
                          "REPLICAOF", "ROLE",         "SAVE",    "SCRIPT",   "SHUTDOWN", "SLAVEOF", "SWAPDB"});
-    if (is_blocking || is_blocking_read || is_administrative || runs_a_script(name) || changes_state(command))
+    if (may_block(command) || is_administrative || runs_a_script(name) || changes_state(command))
         throw error(errc::invalid_argument,
                     printable(name, 30) + " is not supported in a transaction that runs as a script");
 }

@@ -28,7 +28,7 @@ struct call_options {
     std::optional<endpoint::address> expected_server{};
 
     /// An idempotent call is retried after any temporary failure, until `retry_until`. Other calls are retried only
-    /// after TRYAGAIN or CLUSTERDOWN, which prove that they were not executed.
+    /// after TRYAGAIN, CLUSTERDOWN or a refusal at maxclients, which prove that they were not executed.
     bool is_idempotent = false;
     clock::time_point retry_until = clock::time_point::min();
 
@@ -44,7 +44,8 @@ struct call_options {
 
     bool is_urgent = false;             ///< The call goes ahead of those that have not been written yet.
     bool is_retry = false;              ///< The call does not shorten the reconnect backoff.
-    bool needs_own_connection = false;  ///< The call may block, so it gets a dedicated connection.
+    bool needs_own_connection = false;  ///< The call may be slow or large, so it gets a dedicated connection.
+    bool may_block = false;             ///< The call waits on the server, so it never waits for a connection.
     bool allows_long_replies = false;   ///< Raises the reply size limit from 4 MB to 1 GB.
 
     /// The last command is WAIT or WAITAOF, which has no key and is resent with the others if they are all redirected.

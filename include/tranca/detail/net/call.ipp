@@ -69,10 +69,9 @@ bool call::prepare_resend(bool follows_redirects) {
 // Returns when to retry after a failure, or nothing to give up.
 std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_point now) noexcept {
     const bool has_bad_redirect = !replies_.empty() && is_redirect(reason_in(replies_.front()));
-    const bool was_rejected_by_cluster =
-        (reason == errc::try_again || reason == errc::cluster_down) && !has_bad_redirect && !is_in_doubt();
-    if (is_canceled() || is_permanent(reason) || !(options_.is_idempotent || was_rejected_by_cluster))
-        return std::nullopt;
+    const bool is_rejection = reason == errc::try_again || reason == errc::cluster_down || reason == errc::max_clients;
+    const bool has_not_run = is_rejection && !has_bad_redirect && !is_in_doubt();
+    if (is_canceled() || is_permanent(reason) || !(options_.is_idempotent || has_not_run)) return std::nullopt;
     if (options_.ends_with_wait && is_redirect(reason)) return std::nullopt;
     redirects_ = 0;
     ++failures_;

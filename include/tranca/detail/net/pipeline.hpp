@@ -72,6 +72,7 @@ public:
     [[nodiscard]] clock::time_point next_time() const noexcept;
 
     [[nodiscard]] bool is_idle() const noexcept { return queued_.empty() && in_flight_.empty() && !has_resends(); }
+    [[nodiscard]] bool runs_brief_call() const noexcept { return is_dedicated_ && !is_idle() && !may_block_; }
     [[nodiscard]] bool has_release_for(unsigned slot) const noexcept;
     [[nodiscard]] bool has_backlog() const noexcept { return connection_ && !queued_.empty(); }
     [[nodiscard]] bool is_connected() const noexcept { return connection_.has_value(); }
@@ -107,6 +108,7 @@ private:
     std::optional<background_task<connection>> connecting_;
     replacement replacement_;
     bool is_retired_ = false;
+    bool may_block_ = false;              // Describes the latest call.
     bool has_read_asking_reply_ = false;  // The previous reply belonged to ASKING.
     bool has_replied_ = false;            // The server has replied on this or an earlier connection.
     clock::time_point last_reply_at_{};   // Zero until the first reply on this connection.

@@ -24,6 +24,7 @@ void pipeline::add(call_list& from, clock::time_point now) noexcept {
     close_if_stale(now);
     auto& added = from.front();
     added.server_ = address_;
+    may_block_ = added.options_.may_block;
     has_first_attempt_ = has_first_attempt_ || (!added.options_.is_retry && added.failures_ == 0);
     if (added.options_.is_urgent) queued_.push_front(from.pop());
     else queued_.push(from.pop());

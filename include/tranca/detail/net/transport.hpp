@@ -140,6 +140,7 @@ private:
     [[nodiscard]] bool is_in_use(clock::time_point now) noexcept;
     [[nodiscard]] bool check_connection_to(const endpoint::address& server, clock::time_point now) noexcept;
     [[nodiscard]] std::ptrdiff_t count_connecting_to(const endpoint::address& server) const noexcept;
+    [[nodiscard]] bool has_room_for_brief_call(const endpoint::address& server) const noexcept;
     void route_all(clock::time_point now);
     void add_first(call_list& from, pipeline& target, clock::time_point now) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);

@@ -17,6 +17,9 @@ constexpr std::size_t max_delayed_calls = 10'000;
 // free.
 constexpr std::ptrdiff_t max_connecting = 16;
 
+// Calls that do not block share this many dedicated connections per server, unless max_idle_connections is higher.
+constexpr std::size_t max_brief_calls = 16;
+
 // Bounds the discovery rate while a server keeps refusing additional connections.
 constexpr milliseconds refresh_delay{400};
 
@@ -387,8 +390,20 @@ std::ptrdiff_t transport::count_connecting_to(const endpoint::address& server) c
         pipelines_, [&](const pipeline& target) { return target.is_connecting() && target.address() == server; });
 }
 
+bool transport::has_room_for_brief_call(const endpoint::address& server) const noexcept {
+    const auto running = std::ranges::count_if(
+        pipelines_, [&](const pipeline& target) { return target.runs_brief_call() && target.address() == server; });
+    return std::cmp_less(running, std::max(max_brief_calls, max_idle_connections_));
+}
+
 pipeline* transport::pipeline_to(const endpoint::address& server, const call_options& options) {
     const bool is_dedicated = options.needs_own_connection;
+    if (is_dedicated && !options.may_block && !has_room_for_brief_call(server)) {
+        // A call that is written just before its sender gives up would end in doubt.
+        const bool is_overdue = options.retry_until != clock::time_point::min() && clock::now() >= options.retry_until;
+        if (is_overdue) throw error(errc::timeout, "waiting for a free connection to " + where_.printable());
+        return nullptr;
+    }
     pipeline* unconnected = nullptr;
     for (auto& target : pipelines_) {
         if (target.is_dedicated() != is_dedicated || target.address() != server) continue;

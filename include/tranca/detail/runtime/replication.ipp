@@ -31,6 +31,7 @@ task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& l
                                .retry_until = limit.end(),
                                .timeout = timeout,
                                .needs_own_connection = true,
+                               .may_block = true,
                                .ends_with_wait = true};
     const auto sent = start_call(requester, lock, indexes.front(), std::move(commands), options);
     const bool is_done = co_await await_call(requester, lock.clients, *sent, limit);

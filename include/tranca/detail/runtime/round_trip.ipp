@@ -113,7 +113,8 @@ std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& clie
     const auto& where = client->where();
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .retry_until = deadline_after(where.command_timeout),
-                               .needs_own_connection = true};
+                               .needs_own_connection = true,
+                               .may_block = may_block(split_commands(commands).front())};
     return run_call(client, std::move(commands), options, wait_limit::with_connecting(where));
 }
 
