@@ -55,6 +55,7 @@ void PrintTo(const classified_failure& row, std::ostream* out) { *out << row.nam
         return password_required(server, "s3cret");
     };
     const std::vector<std::string_view> write{"INCR", "n"}, long_write(20, "RPUSH");
+    const std::vector<std::string_view> script{"EVAL", "return redis.call('INCR', 'n')", "0"};
     const operation acquire;
     constexpr bool temporary = true, permanent = false, in_doubt = true, no_effect = false;
     return {
@@ -79,6 +80,49 @@ void PrintTo(const classified_failure& row, std::ostream* out) { *out << row.nam
          errc::server,
          permanent,
          in_doubt},
+        {"ScriptSaysTryAgain",
+         healthy,
+         {{"EVAL", "return {err = 'TRYAGAIN later'}", "0"}},
+         errc::server,
+         permanent,
+         in_doubt},
+        {"ScriptSaysLoading",
+         healthy,
+         {{"EVAL", "return {err = 'LOADING prices'}", "0"}},
+         errc::server,
+         permanent,
+         in_doubt},
+        {"ScriptSaysMoved",
+         healthy,
+         {{"EVAL", "return {err = 'MOVED 3 items'}", "0"}},
+         errc::server,
+         permanent,
+         in_doubt},
+        {"ScriptRejectsAPassword",
+         healthy,
+         {{"EVAL", "return {err = 'ERR invalid password'}", "0"}},
+         errc::server,
+         permanent,
+         in_doubt},
+        {"ScriptInExecSaysNoAuth",
+         healthy,
+         {write, {"EVAL", "return {err = 'NOAUTH guest'}", "0"}},
+         errc::server,
+         permanent,
+         in_doubt},
+        {"ScriptWithoutPassword", needing_a_password, {script}, errc::authentication, permanent, no_effect},
+        {"ScriptIsDenied", server_denies("eval"), {script}, errc::no_permission, permanent, no_effect},
+        {"ScriptIsUnknown",
+         healthy,
+         {{"EVALSHA", "0123456789012345678901234567890123456789", "0"}},
+         errc::no_script,
+         permanent,
+         no_effect},
+        {"ScriptOnABusyServer", server_is(busy_script), {script}, errc::busy_script, temporary, no_effect},
+        {"ScriptOnAReplica", server_is(demoted), {script}, errc::read_only, temporary, in_doubt},
+        {"ScriptAtMaxmemory", server_is(out_of_memory), {script}, errc::out_of_memory, temporary, in_doubt},
+        {"ScriptWithoutReplicas", server_is(no_replicas), {script}, errc::no_replicas, temporary, in_doubt},
+        {"ScriptAfterADiskError", server_is(disk_error), {script}, errc::misconf, temporary, in_doubt},
         {"ScriptDoesNotCompile", healthy, {{"EVAL", "(", "0"}}, errc::server, permanent, no_effect},
         {"TransactionIsDiscarded", healthy, {write, {"NONSENSE"}}, errc::server, permanent, no_effect},
         {"TransactionHasWrongType", healthy, {write, {"LPOP", "n"}}, errc::wrong_type, permanent, in_doubt},
@@ -157,6 +201,25 @@ TEST_P(ErrorClassification, InTheClientTier) {
         if (commands.size() == 1) redis.run(commands);
         else redis.transaction(commands);
     });
+}
+
+using ApplicationScript = basic_fixture;
+
+TEST_F(ApplicationScript, RunsOnceAndKeepsItsConnectionWhateverItReturns) {
+    constexpr std::string_view write_and_fail = "redis.call('INCR', 'runs') return {err = ARGV[1]}";
+    client other{proxy.url()};
+    basic::connection forwarding{[&](const auto& command, auto) { return redis.pipeline({command}).front(); },
+                                 basic::delivery::at_most_once};
+    for (const char* const text : {"TRYAGAIN later", "TRYAGAIN Multiple keys request during rehashing of slot",
+                                   "CLUSTERDOWN soon", "READONLY account", "MASTERDOWN for the night", "ASK 1 again"}) {
+        raw.del("runs");
+        const auto failure = error_of([&] { return other.command("EVAL", write_and_fail, 0, text); });
+        EXPECT_TRUE(failure.in_doubt() && !failure.temporary()) << text;
+        EXPECT_THROW(proxied.command({"EVAL", write_and_fail, 0, text}), error);
+        EXPECT_THROW(forwarding.command({"EVAL", write_and_fail, 0, text}), error);
+        EXPECT_EQ(raw.get("runs"), "3") << text;
+    }
+    EXPECT_EQ(proxy.connections_seen(), 2U);
 }
 
 }  // namespace

@@ -45,5 +45,15 @@ TEST_F(ClusterTransaction, IsNotInterruptedHalfwayByAMigration) {
     EXPECT_EQ(held.commit(commands)[0].integer(), 1);
 }
 
+TEST_F(ClusterTransaction, DoesNotRepeatAScriptAfterItsOwnError) {
+    int runs = 0;
+    for (const char* const text :
+         {"TRYAGAIN worker is busy running a job", "CLUSTERDOWN soon", "MOVED 3 127.0.0.1:1 items"}) {
+        const auto script = "redis.call('INCR', KEYS[1]) return {err = ARGV[1]}";
+        EXPECT_TRUE(fails_with(errc::server, text, [&] { return redis.command("EVAL", script, 1, name, text); }));
+        EXPECT_EQ(redis.command("GET", name).text(), std::to_string(++runs));
+    }
+}
+
 }  // namespace
 }  // namespace tranca::testing

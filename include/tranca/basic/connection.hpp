@@ -156,6 +156,8 @@ public:
     reply command(const arguments& name_and_arguments) {
         const auto words = detail::words_of(name_and_arguments);
         require_stateless(words);
+        // A script may return TRYAGAIN itself, after it has written.
+        if (detail::runs_a_script(words.front())) return session_->application_command(words);
         return run([&] { return session_->application_command(words); });
     }
 

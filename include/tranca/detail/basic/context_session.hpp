@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -23,8 +22,8 @@ public:
         auto& context = *loan.context;
         auto replies = source_->is_lent() ? hiredis::verified_round_trip(context, commands, loan.timeout, undo)
                                           : hiredis::round_trip(context, commands, loan.timeout, undo);
-        if (can_reconnect() && std::any_of(replies.begin(), replies.end(), calls_for_reconnect))
-            hiredis::invalidate(context);
+        for (std::size_t i = 0; i < replies.size(); ++i)
+            if (can_reconnect() && calls_for_reconnect(commands[i], replies[i])) hiredis::invalidate(context);
         return replies;
     }
 
@@ -39,7 +38,8 @@ public:
         if (results.is_nil()) throw error(errc::try_again, "a key that this context was watching has changed");
         for (std::size_t i = 0; i < results.size(); ++i) {
             if (!results[i].is_error()) continue;
-            const auto failure = for_application(error_from_reply(results[i].text()), {});  // No proxy has caused it.
+            const auto cause = error_from_reply(results[i].text(), has_script(commands));
+            const auto failure = for_application(cause, {});  // No proxy has caused it.
             throw with_effect(failure, effect::in_doubt);
         }
         return results;
@@ -52,8 +52,10 @@ public:
 
 private:
     // After an error such as READONLY, the same host name may lead to a new master.
-    static bool calls_for_reconnect(const basic::reply& result) {
-        return result.is_error() && remedy_for(classify_error_reply(result.text())) == remedy::reconnect;
+    static bool calls_for_reconnect(const command_words& command, const basic::reply& result) {
+        if (!result.is_error()) return false;
+        return remedy_for(error_from_reply(result.text(), runs_a_script(command.front())).reason()) ==
+               remedy::reconnect;
     }
 
     const std::shared_ptr<context_source> source_;

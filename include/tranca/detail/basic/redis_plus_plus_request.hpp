@@ -120,7 +120,7 @@ void discard_idle_connections(Client& client, std::string_view key) {
 template <class Client>
 basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) try {
     auto result = redis_plus_plus_request{words}.run(client, key);
-    if (result.is_error() && classify_error_reply(result.text()) == errc::read_only)
+    if (result.is_error() && error_from_reply(result.text(), runs_a_script(words.front())).reason() == errc::read_only)
         discard_idle_connections(client, key);
     return result;
 } catch (const error& failure) {

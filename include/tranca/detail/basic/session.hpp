@@ -71,6 +71,7 @@ public:
     basic::reply application_command(const command_words& words) {
         auto result = pipeline({words}).front();
         if (!result.is_error()) return result;
+        if (runs_a_script(words.front()) && imitates_server_error(result.text())) throw script_error(result.text());
         const bool may_have_run = may_resend() || has_script_started(words.front(), result.text());
         throw application_error(result.text(), may_have_run);
     }

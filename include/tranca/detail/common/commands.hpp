@@ -44,6 +44,12 @@ using command_words = std::vector<std::string_view>;
     return is_one_of(name, {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO"});
 }
 
+[[nodiscard]] inline bool has_script(const std::vector<command_words>& commands) noexcept {
+    for (const auto& each : commands)
+        if (runs_a_script(each.front())) return true;
+    return false;
+}
+
 /// Returns up to `count` words, starting at the index `first`.
 [[nodiscard]] inline command_words slice(const command_words& command, std::size_t first, std::size_t count,
                                          std::size_t stride = 1) {

@@ -142,6 +142,62 @@ inline constexpr std::string_view proxy_phrases[]{
             may_have_run ? effect::in_doubt : effect::none};
 }
 
+// The wording by which Redis and Valkey report their own state. Valkey replaces "Redis" with its own name.
+inline constexpr std::pair<errc, std::string_view> server_phrases[]{
+    {errc::authentication, "NOAUTH Authentication required"},
+    {errc::authentication, too_long_without_auth},
+    {errc::authentication, "is running in protected mode"},
+    {errc::no_permission, "has no permissions to"},
+    {errc::no_permission, "NOPERM No permissions to access"},
+    {errc::no_permission, "user executing the script can't"},
+    {errc::no_permission, "ERR ACL failure in script"},
+    {errc::no_permission, "NOPERM ACLs rules changed"},
+    {errc::loading, "is loading the dataset in memory"},
+    {errc::busy_script, "is busy running a"},
+    {errc::no_script, "NOSCRIPT No matching script"},
+    {errc::out_of_memory, "OOM command not allowed"},
+    {errc::out_of_memory, "OOM allow-oom flag"},
+    {errc::read_only, "READONLY You can't write against"},
+    {errc::read_only, "READONLY Can not run script with write flag"},
+    {errc::master_down, "MASTERDOWN Link with MASTER is down"},
+    {errc::no_replicas, "NOREPLICAS Not enough good"},
+    {errc::misconf, "is configured to save RDB snapshots"},
+    {errc::misconf, "is configured to persist data to AOF"},
+    {errc::misconf, "Errors writing to the AOF file"},
+    {errc::cluster_down, "CLUSTERDOWN The cluster is down"},
+    {errc::cluster_down, "CLUSTERDOWN Hash slot not served"},
+    {errc::try_again, "TRYAGAIN Multiple keys request during rehashing of slot"},
+    {errc::try_again, "TRYAGAIN Slot is being trimmed"},
+    {errc::try_again, script_aborted_by_migration},
+    {errc::max_clients, "ERR max number of clients"},
+};
+
+/// Returns whether an error reply to the application's script only looks like the server's, as "TRYAGAIN later" does.
+[[nodiscard]] inline bool imitates_server_error(std::string_view reply_text) noexcept {
+    const auto reason = classify_error_reply(reply_text);
+    if (reason == errc::server || reason == errc::wrong_type || reason == errc::unavailable) return false;
+    if (remedy_for(reason) == remedy::redirect) {  // The real ones look like "MOVED 3999 127.0.0.1:6381".
+        static_cast<void>(take_item(reply_text, " "));
+        const bool has_slot = parse_integer<unsigned>(take_item(reply_text, " ")).has_value();
+        const auto address = take_item(reply_text, " ");
+        return !has_slot || address.find(':') == std::string_view::npos || !reply_text.empty();
+    }
+    for (const auto& [code, phrase] : server_phrases)
+        if (code == reason && reply_text.find(phrase) != std::string_view::npos) return false;
+    return true;
+}
+
+/// Returns an error that the application's script has made up, possibly after it has written.
+[[nodiscard]] inline error script_error(std::string_view text) {
+    return {errc::server, printable(text, 500), effect::in_doubt};
+}
+
+/// Converts an error reply to a request that may contain a script of the application.
+[[nodiscard]] inline error error_from_reply(std::string_view reply_text, bool may_be_from_script) {
+    return may_be_from_script && imitates_server_error(reply_text) ? script_error(reply_text)
+                                                                   : error_from_reply(reply_text);
+}
+
 /// Returns whether the application's command is a script that may have written before it ended with this error.
 [[nodiscard]] inline bool has_script_started(std::string_view command_name, std::string_view reply_text) noexcept {
     if (!runs_a_script(command_name) || starts_with(reply_text, "ERR Error compiling")) return false;

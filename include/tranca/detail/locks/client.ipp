@@ -40,7 +40,7 @@ static void require_stateless(const request& commands) {
 }
 
 static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const request& commands) {
-    const auto answered = detail::run_at_most_once(state, commands);
+    const auto answered = detail::run_at_most_once(state, commands, detail::script_author::application);
     const auto replies = answered->replies();
     const auto failure = answered->failure();
     if (!failure) return std::move(replies.back());

@@ -45,8 +45,11 @@ struct call_options {
     bool is_urgent = false;             ///< The call goes ahead of those that have not been written yet.
     bool is_retry = false;              ///< The call does not shorten the reconnect backoff.
     bool needs_own_connection = false;  ///< The call may be slow or large, so it gets a dedicated connection.
-    bool may_block = false;             ///< The call waits on the server, so it never waits for a connection.
+    bool may_block = false;             ///< The call waits on the server, so it is not counted as a brief call.
     bool allows_long_replies = false;   ///< Raises the reply size limit from 4 MB to 1 GB.
+
+    /// An error reply may be one that the script has made up. See imitates_server_error().
+    bool has_application_script = false;
 
     /// The last command is WAIT or WAITAOF, which has no key and is resent with the others if they are all redirected.
     /// If only some are, the call fails with their redirect, so that the sender can split it.

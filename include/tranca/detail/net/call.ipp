@@ -55,6 +55,7 @@ bool call::prepare_resend(bool follows_redirects) {
         commands_ = script::with_text(commands_);
         return true;
     }
+    if (options_.has_application_script && failure_->reason() == errc::server) return false;
     const auto has_redirect = [](const reply& received) { return is_redirect(reason_in(received)); };
     const auto redirected = std::ranges::find_if(replies_, has_redirect);
     const auto with_keys = std::span{replies_}.first(replies_.size() - (options_.ends_with_wait ? 1 : 0));
@@ -69,7 +70,8 @@ bool call::prepare_resend(bool follows_redirects) {
 // Returns when to retry after a failure, or nothing to give up.
 std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_point now) noexcept {
     const bool has_bad_redirect = !replies_.empty() && is_redirect(reason_in(replies_.front()));
-    const bool is_rejection = reason == errc::try_again || reason == errc::cluster_down || reason == errc::max_clients;
+    const bool is_refused = reason == errc::max_clients && !options_.has_application_script;  // It could say so too.
+    const bool is_rejection = reason == errc::try_again || reason == errc::cluster_down || is_refused;
     const bool has_not_run = is_rejection && !has_bad_redirect && !is_in_doubt();
     if (is_canceled() || is_permanent(reason) || !(options_.is_idempotent || has_not_run)) return std::nullopt;
     if (options_.ends_with_wait && is_redirect(reason)) return std::nullopt;

@@ -99,6 +99,6 @@ private:
 
 /// Returns the first error reply, including those nested in an EXEC reply. The message names the command and its key.
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
-                                                  const endpoint& where);
+                                                  const endpoint& where, bool has_application_script = false);
 
 }  // namespace tranca::inline TRANCA_ABI::detail

@@ -26,8 +26,9 @@ std::string_view hint_for(std::string_view error_text) {
     return lacks_command ? "; if the server has no streams, fencing::off avoids them" : "";
 }
 
-error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where) {
-    const auto cause = error_from_reply(received.text());
+error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where,
+               bool has_application_script = false) {
+    const auto cause = error_from_reply(received.text(), has_application_script);
     const auto text = fmt::format("{} on {}: {}{}", commands.describe(index), where.printable(), cause.text(),
                                   hint_for(cause.text()));
     return in_doubt_if(error{cause.reason(), text}, cause.in_doubt());
@@ -142,13 +143,14 @@ std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept 
 }
 
 // Top-level errors come first because a command rejected inside MULTI gives the cause, while EXEC only says EXECABORT.
-std::optional<error> first_error_in(std::span<const reply> replies, const request& commands, const endpoint& where) {
+std::optional<error> first_error_in(std::span<const reply> replies, const request& commands, const endpoint& where,
+                                    bool has_application_script) {
     for (std::size_t i = 0; i < replies.size(); ++i)
-        if (replies[i].is_error()) return error_of(replies[i], commands, i, where);
+        if (replies[i].is_error()) return error_of(replies[i], commands, i, where, has_application_script);
     if (!is_transaction(commands) || replies.back().type() != reply_view::kind::array) return std::nullopt;
-    for (std::size_t i = 0; i < replies.back().size(); ++i)
+    for (std::size_t i = 0; i < replies.back().size(); ++i)  // The others have run, so it must not be resent.
         if (replies.back()[i].is_error())
-            return in_doubt_if(error_of(replies.back()[i], commands, i + 1, where), true);  // It must not be resent.
+            return in_doubt_if(error_of(replies.back()[i], commands, i + 1, where, has_application_script), true);
     return std::nullopt;
 }
 

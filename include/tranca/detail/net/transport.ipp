@@ -18,7 +18,7 @@ constexpr std::size_t max_delayed_calls = 10'000;
 constexpr std::ptrdiff_t max_connecting = 16;
 
 // Calls that do not block share this many dedicated connections per server, unless max_idle_connections is higher.
-constexpr std::size_t max_brief_calls = 16;
+constexpr std::size_t min_brief_connections = 16;
 
 // Bounds the discovery rate while a server keeps refusing additional connections.
 constexpr milliseconds refresh_delay{400};
@@ -393,7 +393,7 @@ std::ptrdiff_t transport::count_connecting_to(const endpoint::address& server) c
 bool transport::has_room_for_brief_call(const endpoint::address& server) const noexcept {
     const auto running = std::ranges::count_if(
         pipelines_, [&](const pipeline& target) { return target.runs_brief_call() && target.address() == server; });
-    return std::cmp_less(running, std::max(max_brief_calls, max_idle_connections_));
+    return std::cmp_less(running, std::max(min_brief_connections, max_idle_connections_));
 }
 
 pipeline* transport::pipeline_to(const endpoint::address& server, const call_options& options) {
@@ -478,7 +478,8 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
     if (target.has_resends()) answered.has_overtaken_ = true;
     if (!answered.has_overtaken_) overtake_delayed_calls(answered);
     try {
-        const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
+        const auto failure = first_error_in(answered.replies_, answered.commands_, target.server(),
+                                            answered.options_.has_application_script);
         answered.set_failure(failure);
         if (!failure && answered.is_route_unconfirmed_ && means_not_held(answered.replies_.front())) {
             answered.options_.allows_unconfirmed_route = false;  // The lease may still exist on the real master.
@@ -524,6 +525,9 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
     if (is_redirect(reason) && where_.servers != endpoint::deployment::cluster)
         answered.set_failure(
             error{errc::server, failure.text() + "; this is a Cluster: use redis-cluster:// in the URL"});
+    const bool needs_cluster = reason == errc::try_again || reason == errc::cluster_down;
+    if (needs_cluster && answered.options_.has_application_script && where_.servers != endpoint::deployment::cluster)
+        return answered.set_failure(script_error(failure.text()));
     if (reason == errc::authentication && connector_->has_changing_credentials()) {  // They may have expired.
         answered.set_failure(error{errc::connection_lost, failure.text()});
         target.retire();

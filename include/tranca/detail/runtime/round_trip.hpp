@@ -75,9 +75,13 @@ private:
 [[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,
                                              call_options options, wait_limit limit);
 
+/// Who has written the scripts in a request.
+enum class script_author { library, application };
+
 /// Runs the application's commands with run_call(), and resends them only if a reply proves that they did not run. They
 /// may block or be large, so they never share a connection with the locks.
-[[nodiscard]] std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& client, request commands);
+[[nodiscard]] std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& client, request commands,
+                                                     script_author author);
 
 /// Runs idempotent commands on the server of their first key, and returns the last reply. Transient failures are
 /// retried for up to command_timeout, but not beyond `until`. An error reply is thrown as an error.

@@ -109,12 +109,16 @@ std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, requ
     return sent;
 }
 
-std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& client, request commands) {
+std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& client, request commands,
+                                       script_author author) {
     const auto& where = client->where();
+    const auto words = split_commands(commands);
+    const bool has_application_script = author == script_author::application && has_script(words);
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .retry_until = deadline_after(where.command_timeout),
                                .needs_own_connection = true,
-                               .may_block = may_block(split_commands(commands).front())};
+                               .may_block = may_block(words.front()),
+                               .has_application_script = has_application_script};
     return run_call(client, std::move(commands), options, wait_limit::with_connecting(where));
 }
 

@@ -69,7 +69,7 @@ reply lease::send_transaction(request script) {
     constexpr const char* unknown_outcome = "the outcome of a transaction is unknown";
     const scope_exit end{[&] { end_transaction(); }};
     try {
-        const auto answered = run_at_most_once(context_->clients.front(), std::move(script));
+        const auto answered = run_at_most_once(context_->clients.front(), std::move(script), script_author::library);
         auto& result = answered->replies().front();
         if (result.is_error()) throw in_doubt_if(*answered->failure(), may_follow_execution(result.text()));
         const bool has_replies = result.type() == reply_view::kind::array && result.size() > 0;
