@@ -110,6 +110,10 @@ public:
     /// @throws error with errc::invalid_url for a malformed URL, or errc::invalid_argument for an invalid setting.
     explicit client(std::string_view url, client_options options = {});
 
+    /// Creates a client from a URL as the other overload does, and throws errc::invalid_url for the null that getenv()
+    /// returns if a variable is unset.
+    explicit client(const char* url, client_options options = {}) : client(endpoint::parse(url), std::move(options)) {}
+
     /// Creates a client for a single server without a password, without connecting.
     ///
     /// @param host A host name or an IP address.

@@ -158,6 +158,9 @@ struct TRANCA_API endpoint {
     ///     message never contains the password.
     [[nodiscard]] static endpoint parse(std::string_view url);
 
+    /// Parses a URL as the other overload does, and rejects null as malformed.
+    [[nodiscard]] static endpoint parse(const char* url) { return parse(std::string_view{url != nullptr ? url : ""}); }
+
     /// Checks that all fields are valid. The constructor of client does this too, and also rejects a user that has
     /// neither a password nor a credentials callback.
     /// @throws error with errc::invalid_argument for an invalid field.

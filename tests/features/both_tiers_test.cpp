@@ -23,6 +23,13 @@ TEST_F(BasicConnection, AcceptsTheSameAddressesAsTheClientTier) {
     EXPECT_EQ(basic::connection_options::parse("redis://[::1]?connect_timeout=7s").connect_timeout, 7s);
 }
 
+TEST(Url, IsRejectedIfItsEnvironmentVariableIsUnset) {
+    const char* const unset = std::getenv("TRANCA_UNSET_VARIABLE");
+    EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return client{unset}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return endpoint::parse(unset); }));
+    EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return basic::connection_options::parse(unset); }));
+}
+
 // The client tier fixes the failure modes of the last lock and the last semaphore.
 class ClientTier : public basic_fixture {
 protected:

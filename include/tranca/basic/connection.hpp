@@ -66,7 +66,7 @@ public:
     /// @throws error with errc::invalid_url if the URL is null, is malformed or needs the client tier, or with
     ///     errc::invalid_argument for an invalid setting.
     template <class String, class = std::enable_if_t<std::is_convertible_v<const String&, std::string_view>>>
-    explicit connection(const String& url) : connection(connection_options::parse(view_of(url))) {}
+    explicit connection(const String& url) : connection(connection_options::parse(url)) {}
 
     /// Uses the server that `options` describes.
     /// @throws error with errc::invalid_argument for a bad option.
@@ -182,9 +182,6 @@ public:
 
 private:
     friend class detail::holder_store;
-
-    static std::string_view view_of(std::string_view url) noexcept { return url; }
-    static std::string_view view_of(const char* url) noexcept { return url != nullptr ? url : ""; }  // For getenv().
 
     static redisContext& dereference(redisContext* context) {
         if (context == nullptr) throw error(errc::invalid_argument, "the redisContext must not be null");

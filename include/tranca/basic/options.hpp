@@ -72,6 +72,11 @@ struct connection_options {
         }
         return options;
     }
+
+    /// Parses a URL as the other overload does, and rejects the null of an unset environment variable as malformed.
+    [[nodiscard]] static connection_options parse(const char* url) {
+        return parse(std::string_view{url != nullptr ? url : ""});
+    }
 };
 
 /// Configures a naive_lock, which has no TTL.
