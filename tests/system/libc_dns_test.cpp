@@ -146,6 +146,34 @@ TEST_F(ConnectionAddresses, AreTriedByAClientThatStartsOnAHungServer) {
     }));
 }
 
+TEST_F(ConnectionAddresses, ThatRejectTheLoginAreNotUsedAfterAStall) {
+    const redis_server locked{{.password = "s3cret"}};
+    resolve_names_to({server.port(), locked.port()});
+    const std::string url = "redis://two-servers.example?command_timeout=300ms";
+    const client redis{url};
+    basic::connection connection{url};
+    const auto try_both = [&](const auto& check) {
+        check(thrown_by([&] { return mutex(redis, "a").try_acquire(); }));
+        check(thrown_by([&] { return basic::px_lock(connection, "b").try_acquire(); }));
+    };
+    const auto has_succeeded = [](const std::optional<error>& failure) { EXPECT_FALSE(failure) << failure->what(); };
+    try_both(has_succeeded);
+
+    auto stall = frozen(server);
+    for (int round = 0; round < 4; ++round)
+        try_both([](const std::optional<error>& failure) { EXPECT_TRUE(failure && failure->temporary()); });
+    stall.end();
+    std::this_thread::sleep_for(500ms);
+    try_both(has_succeeded);
+
+    auto outage = unreachable(server);
+    for (int round = 0; round < 4; ++round)
+        try_both([](const std::optional<error>& failure) { EXPECT_TRUE(failure && failure->temporary()); });
+    outage.end();
+    std::this_thread::sleep_for(500ms);
+    try_both(has_succeeded);
+}
+
 class StalledDns : public redis_fixture {
 protected:
     StalledDns() { resolve_names_to({server.port()}); }

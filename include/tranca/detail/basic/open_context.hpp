@@ -47,15 +47,15 @@ inline void check_pong(const basic::reply& pong) {
     if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
 }
 
-/// Logs in and selects the database in one round trip. A full server accepts a connection before it rejects it, so an
-/// addition is tested with PING. Otherwise, it would fail a request that an open context could have served.
-inline void handshake(redisContext& context, const basic::connection_options& options, purpose why) try {
+/// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A full
+/// server accepts a connection before it rejects it, which would fail a request that another context could have served.
+inline void handshake(redisContext& context, const basic::connection_options& options, bool must_test) try {
     const auto database = std::to_string(options.database);
     std::vector<command_words> commands;
     if (!options.user.empty()) commands.push_back({"AUTH", options.user, options.password});
     else if (!options.password.empty()) commands.push_back({"AUTH", options.password});
     if (options.database != 0) commands.push_back({"SELECT", database});
-    if (commands.empty() && why == purpose::addition) commands.push_back({"PING"});
+    if (commands.empty() && must_test) commands.push_back({"PING"});
     if (commands.empty()) return;
 
     const auto replies = round_trip(context, commands, options.command_timeout);
@@ -91,6 +91,7 @@ template <class Connect>
 /// failure, or if the name no longer has it.
 [[nodiscard]] inline std::vector<os::numeric_address> addresses_for(const basic::connection_options& options,
                                                                     purpose why, const os::numeric_address& previous) {
+    if (!options.unix_socket.empty()) return {};
     if (why == purpose::addition) return {previous};
     auto [addresses, dns_failure] = os::resolve_numeric(options.host, options.port);
     if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + dns_failure);
@@ -100,20 +101,40 @@ template <class Connect>
     return std::move(addresses);
 }
 
-/// Opens a context as `options` describe. `address` is that of the previous one, and is updated.
-[[nodiscard]] inline context_loan open_context(const basic::connection_options& options, purpose why,
-                                               os::numeric_address& address) {
+/// Connects to a Unix socket, or else to one of `addresses`, which it stores in `address`.
+[[nodiscard]] inline context_ptr connect_to(const basic::connection_options& options,
+                                            const std::vector<os::numeric_address>& addresses,
+                                            os::numeric_address& address) {
     const bool is_tcp = options.unix_socket.empty();
     const auto server = printable(is_tcp ? options.host + ':' + std::to_string(options.port) : options.unix_socket);
     const auto connect = [&] {
-        if (is_tcp) return connect_tcp(addresses_for(options, why, address), options.connect_timeout, server, address);
+        if (is_tcp) return connect_tcp(addresses, options.connect_timeout, server, address);
         return context_ptr{
             ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), os::to_timeval(options.connect_timeout))};
     };
     auto context = adopt(connect, server);
     ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout));
-    handshake(*context, options, why);
-    return {std::move(context), options.command_timeout};
+    return context;
+}
+
+/// Opens a context as `options` describe. `address` is that of the previous one, and is updated.
+[[nodiscard]] inline context_loan open_context(const basic::connection_options& options, purpose why,
+                                               os::numeric_address& address) {
+    const auto previous = address;
+    auto addresses = addresses_for(options, why, previous);
+    for (;;) {
+        auto context = connect_to(options, addresses, address);
+        const bool is_optional_move = addresses.size() > 1 && !previous.host.empty() && !(address == previous);
+        try {
+            handshake(*context, options, why == purpose::addition || is_optional_move);
+            return {std::move(context), options.command_timeout};
+        } catch (const error& failure) {
+            // Another address that rejects the login must not turn a brief fault into a permanent error.
+            if (!is_optional_move || failure.temporary()) throw;
+            addresses.erase(std::find(addresses.begin(), addresses.end(), address));
+            address = previous;
+        }
+    }
 }
 
 /// Opens a context with the application's factory, and gives it the default timeout unless it has one.
@@ -133,7 +154,7 @@ template <class Connect>
     const auto own_timeout = os::receive_timeout(context->fd);
     if (own_timeout > milliseconds::zero()) options.command_timeout = own_timeout;
     else ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout));
-    handshake(*context, options, why);
+    handshake(*context, options, why == purpose::addition);
     return {std::move(context), options.command_timeout};
 }
 

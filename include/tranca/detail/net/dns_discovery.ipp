@@ -41,7 +41,7 @@ public:
             const auto deadline = deadline_after(where_.connect_timeout);
             const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
             const auto chosen = may_leave_working_connection ? choose_usable(candidates, wanted, deadline)
-                                                             : first_reachable(where_, candidates, deadline);
+                                                             : choose_reachable(candidates, deadline);
             policy_.on_chosen(chosen);
         }
         return {slot_map{address_of(where_)}, policy_.current(), policy_.was_omitted()};
@@ -59,6 +59,27 @@ private:
             if (!policy_.was_omitted() || cause == discovery_cause::doubt) throw;
         }
         return answer_;
+    }
+
+    // Without a working connection, any address that answers will do, because a failure there leads on to the next. A
+    // rejected login does not, so such an address is passed over while there are others.
+    [[nodiscard]] endpoint::address choose_reachable(std::vector<endpoint::address> candidates,
+                                                     clock::time_point deadline) const {
+        for (;;) {
+            auto chosen = first_reachable(where_, candidates, deadline);
+            const bool is_move = policy_.current() && chosen != policy_.current();
+            if (!is_move || candidates.size() == 1 || !rejects_login(chosen)) return chosen;
+            std::erase(candidates, chosen);
+        }
+    }
+
+    [[nodiscard]] bool rejects_login(const endpoint::address& candidate) const try {
+        const auto deadline = deadline_after(discovery_timeout(where_));
+        auto redis = connector_->open_source({address_of(where_), candidate}, deadline);
+        require_ready(redis, deadline);
+        return false;
+    } catch (const error& failure) {
+        return is_permanent(failure.reason());
     }
 
     // Checks one candidate after another, and starts no check after the deadline. If none passes, throws an error
