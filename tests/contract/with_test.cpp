@@ -31,7 +31,7 @@ TEST_P(With, ReturnsWhatTheBodyReturns) {
 }
 
 TEST_P(With, PropagatesExceptions) {
-    EXPECT_THROW(with(make(), [] { throw std::runtime_error{"mine"}; }), std::runtime_error);
+    EXPECT_THROW(with(make(), [] { throw std::domain_error{"mine"}; }), std::domain_error);
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
@@ -39,9 +39,9 @@ TEST_P(With, PropagatesExceptionsEvenIfTheLockIsLost) {
     EXPECT_THROW(with(make(),
                       [&] {
                           flush();
-                          throw std::runtime_error{"mine"};
+                          throw std::domain_error{"mine"};
                       }),
-                 std::runtime_error);
+                 std::domain_error);  // lease_lost is a std::runtime_error, so that type would accept it.
     EXPECT_EQ(events.count(event::kind::release_expired), 1) << events.text();
 }
 

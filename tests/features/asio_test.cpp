@@ -113,10 +113,10 @@ TEST_F(Asio, PropagatesExceptionsFromTheBody) {
     EXPECT_THROW(run([&]() -> awaitable<void> {
                      co_await async_with(lock, 5s, [](async::guard&) -> awaitable<void> {
                          co_await pause(1ms);
-                         throw std::runtime_error{"thrown by the body"};
+                         throw std::domain_error{"thrown by the body"};
                      });
                  }()),
-                 std::runtime_error);
+                 std::domain_error);
 }
 
 TEST_F(Asio, ALossCancelsTheBodyBeforeTheKeyCanExpire) {
