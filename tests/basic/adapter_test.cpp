@@ -104,6 +104,16 @@ TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
     }));
 }
 
+TEST_F(PoolAdapter, SkipsClosedContextsEvenIfThePoolIsSlow) {
+    const auto take_slowly = [&] {
+        std::this_thread::sleep_for(1'100ms);
+        return pool.take();
+    };
+    basic::connection slow{basic::pool_adapter(take_slowly, [&](redisContext* context) { pool.give_back(context); })};
+    proxy.reset_connections();
+    EXPECT_EQ(slow.command({"INCR", "a"}).integer(), 1);
+}
+
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
     lock.acquire().release();
     proxy.refuse_connections();

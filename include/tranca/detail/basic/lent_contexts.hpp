@@ -112,13 +112,15 @@ private:
     // open connections without end. A context is also new if it has the address or descriptor of one that was skipped.
     template <class Predicate>
     [[nodiscard]] std::shared_ptr<redisContext> borrow_skipping(Predicate is_stale) const {
+        constexpr std::size_t max_skipped_contexts = 1'000;
         const auto deadline = deadline_after(milliseconds{1'000});
         std::set<const redisContext*> addresses;
         std::set<os::socket_handle> descriptors;
         for (;;) {
             const auto [context, has_connected] = borrow_or_wait(deadline);
-            if (!context || has_connected || clock::now() >= deadline) return context;
+            if (!context || has_connected || addresses.size() == max_skipped_contexts) return context;
             const bool is_open = context->err == 0;
+            if (!is_open && clock::now() >= deadline) return context;  // Each attempt may be timing out.
             if (is_open && !is_stale(*context)) return context;
             if (addresses.count(context.get()) > 0 || (is_open && descriptors.count(context->fd) > 0)) return context;
             addresses.insert(context.get());

@@ -28,6 +28,7 @@ public:
     void add(entry release, std::chrono::nanoseconds now) {
         const std::lock_guard lock{mutex_};
         entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
+        if (entries_.empty()) last_failure_.reset();
         if (entries_.size() < max_size) entries_.push_back(std::make_shared<const entry>(std::move(release)));
     }
 
