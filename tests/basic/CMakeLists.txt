@@ -14,4 +14,5 @@ find_package(OpenSSL QUIET)
 if(HIREDIS_SSL_LIBRARY AND OpenSSL_FOUND AND TRANCA_WITH_TLS)
   target_link_libraries(basic_test PRIVATE "${HIREDIS_SSL_LIBRARY}" OpenSSL::SSL)
   target_compile_definitions(basic_test PRIVATE TRANCA_TEST_HIREDIS_SSL=1)
+  target_compile_options(basic_test PRIVATE -Wno-old-style-cast -Wno-cast-qual) # for the macros of OpenSSL
 endif()

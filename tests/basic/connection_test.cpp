@@ -6,7 +6,7 @@
 #include "support/signals.hpp"
 
 #ifdef TRANCA_TEST_HIREDIS_SSL
-#include <hiredis/hiredis_ssl.h>
+#include "basic/tls_factory.hpp"
 #endif
 
 namespace tranca::testing {
@@ -184,15 +184,19 @@ TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
 
 #ifdef TRANCA_TEST_HIREDIS_SSL
 TEST_F(BasicConnection, UsesTlsThroughAFactory) {
-    redis_server secure{{.tls = &certificates()}};
-    const std::shared_ptr<redisSSLContext> tls{
-        ::redisCreateSSLContext(certificates().ca().c_str(), nullptr, nullptr, nullptr, nullptr, nullptr),
-        ::redisFreeSSLContext};
-    basic::connection own{[&] {
-        auto context = plain_context(secure.tls());
-        if (::redisInitiateSSLWithContext(context.get(), tls.get()) != REDIS_OK) context.reset();
-        return context.release();
-    }};
+    redis_server secure{{.password = "s3cret", .tls = &certificates()}};
+    const auto connect_to = [&](const std::string& host, const std::filesystem::path& authority) {
+        return basic::connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
+    };
+    const auto logins = secure.raw().calls("auth");
+    EXPECT_TRUE(fails_with(errc::connect_failed, "verify",
+                           [&] { connect_to("localhost", certificates().unrelated_ca()).connect(); }));
+    const auto* const unlisted_name = "127.1";  // It resolves to 127.0.0.1.
+    EXPECT_TRUE(
+        fails_with(errc::connect_failed, "verify", [&] { connect_to(unlisted_name, certificates().ca()).connect(); }));
+    EXPECT_EQ(secure.raw().calls("auth"), logins + 1) << "only the test itself has logged in";
+
+    auto own = connect_to("localhost", certificates().ca());
     auto held = basic::px_lock{own, "thing"}.acquire();
     const std::string several_records(100'000, 'x');
     EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
