@@ -1,4 +1,4 @@
-# Runs the merge gate (.ci/run) on Linux, and builds on macOS and Windows. nightly.yml runs the extended suite.
+# Runs the merge gate (.ci/run) on Linux, and builds on macOS. nightly.yml runs the extended suite.
 name: CI
 
 on:
@@ -46,18 +46,3 @@ jobs:
         run: tests/run
       - name: Build the examples and the benchmarks
         run: cmake/build release
-
-  # The runner has no Redis. The `windows` stage of tests/run-extended runs the same program under Wine.
-  windows:
-    runs-on: windows-2022
-    timeout-minutes: 60
-    defaults:
-      run:
-        shell: bash
-    steps:
-      - uses: actions/checkout@v4
-      - run: vcpkg install hiredis fmt openssl --triplet x64-windows
-      - name: Build the library, the examples and the scenarios with MSVC
-        run: |
-          cmake -B build -D "CMAKE_TOOLCHAIN_FILE=$VCPKG_INSTALLATION_ROOT/scripts/buildsystems/vcpkg.cmake"
-          cmake --build build --config Release

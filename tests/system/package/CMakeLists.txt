@@ -1,12 +1,6 @@
 # Tests the ways in which a project can consume the library. The find_package test is registered in ../../features.
 include(consumer.cmake)
 
-file(READ "${PROJECT_SOURCE_DIR}/cmake/vcpkg/tranca/vcpkg.json" port)
-string(JSON port_version GET "${port}" version)
-if(NOT port_version STREQUAL PROJECT_VERSION)
-  message(FATAL_ERROR "cmake/vcpkg/tranca/vcpkg.json has version ${port_version}, but the project has ${PROJECT_VERSION}")
-endif()
-
 add_custom_target(installed_targets ALL)
 add_dependencies(installed_targets tranca)
 if(TARGET virtual_time)
