@@ -97,8 +97,8 @@ TEST(PollSchedule, PausesForAFractionOfTheTimeWaited) {
         EXPECT_LE(*pauses.rbegin(), to);
         EXPECT_GE(*pauses.rbegin() - *pauses.begin(), (to - from) / 2) << "jitter";
     };
-    expect_pauses({1ms, 50ms}, 0ms, 1ms, 2ms);
-    expect_pauses({1ms, 50ms}, 320ms, 5ms, 10ms);
+    expect_pauses({1ms, 50ms}, 150ms, 1ms, 2ms);
+    expect_pauses({1ms, 50ms}, 342ms, 5ms, 10ms);
     expect_pauses({1ms, 50ms}, 1h, 25ms, 50ms);
     expect_pauses({200ms, 50ms}, 1h, 200ms, 200ms);
 }

@@ -43,7 +43,8 @@ public:
     }
 
     [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
-        const auto interval = std::max<clock::duration>(waited / 32, 2 * shortest_);
+        constexpr milliseconds ordinary_wait{150};  // Until then, waiters poll equally often, and have equal chances.
+        const auto interval = 2 * shortest_ + std::max<clock::duration>(waited - ordinary_wait, {}) / 24;
         const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
         return std::max<clock::duration>(pause, shortest_);
     }
