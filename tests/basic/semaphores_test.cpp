@@ -186,17 +186,17 @@ TEST_F(HelperLock, IsNotTakenWhileTheSemaphoreIsFull) {
     EXPECT_EQ(proxy.commands("ZCOUNT"), proxy.commands().size());
 }
 
-TEST_F(HelperLock, WorksWithinAKeyPatternAndWithoutZcount) {
+TEST_F(HelperLock, WorksWithinAKeyPattern) {
     const acl_user user{server,
                         "app",
                         {"~app:*", "+eval", "+set", "+get", "+del", "+pexpire", "+multi", "+exec", "+zadd", "+zrank",
-                         "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore"}};
+                         "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore", "+zcount"}};
     basic::connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
     const guarded_semaphore permits{limited, "app:calls", 1, {.now = clock_at(0ms)}, {.prefix = "app:lock:"}};
     const auto held = permits.acquire();
     proxy.forget_commands();
     EXPECT_TRUE(permits.try_acquire().empty());
-    EXPECT_EQ(proxy.commands("SET|ZADD|ZCOUNT"), 0U);
+    EXPECT_EQ(proxy.commands("SET|ZADD"), 0U);
     wall += permit_ttl;
     EXPECT_EQ(permits.available(), 1);
 }

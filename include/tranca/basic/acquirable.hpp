@@ -191,7 +191,7 @@ private:
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
     // connection starts by releasing an owner token that holds nothing.
     void check_permissions() const {
-        auto& is_checked = store_->redis.permissions.may_release(store_->kind());
+        auto& is_checked = store_->redis.may_release(store_->kind());
         if (is_checked) return;
         store_->query([this] { return store_->release(store_->new_owner_token()); });
         is_checked = true;

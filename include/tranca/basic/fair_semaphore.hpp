@@ -68,23 +68,7 @@ private:
     }
 
     std::int64_t count_holders() const override {
-        if (store().redis.permissions.is_zcount_denied) return count_holders_without_zcount();
-        try {
-            return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
-        } catch (const error& failure) {
-            if (failure.reason() != errc::no_permission) throw;
-        }
-        const auto holders = count_holders_without_zcount();
-        store().redis.permissions.is_zcount_denied = true;
-        return holders;
-    }
-
-    // ACLs that were written for version 2.0 lack ZCOUNT, but removing the expired permits also counts the others.
-    std::int64_t count_holders_without_zcount() const {
-        store().redis.command({"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()});
-        return store()
-            .redis.command({"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"})
-            .integer();
+        return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
     }
 
     static std::string order_key_of(std::string_view name) { return std::string{name} + ":owner"; }

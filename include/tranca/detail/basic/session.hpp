@@ -15,17 +15,6 @@ namespace detail {
 /// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
 enum class store_kind { lock, permits, atomic_permits };
 
-/// What the primitives have found out about the ACL user, so that they need to find out only once.
-class known_permissions {
-public:
-    std::atomic<bool>& may_release(store_kind kind) { return may_release_.at(static_cast<std::size_t>(kind)); }
-
-    std::atomic<bool> is_zcount_denied{false};
-
-private:
-    std::array<std::atomic<bool>, 3> may_release_{};
-};
-
 /// The way from a basic::connection to Redis, which is either a context_session or a forwarding_session. A session never
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {
@@ -76,13 +65,19 @@ public:
         throw application_error(result.text(), may_have_run);
     }
 
-    known_permissions permissions;
+    /// Returns the flag that records whether the ACL user is known to be able to release this kind of lock.
+    [[nodiscard]] std::atomic<bool>& may_release(store_kind kind) {
+        return may_release_.at(static_cast<std::size_t>(kind));
+    }
 
 protected:
     [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run) {
         const auto failure = for_application(hiredis::to_error(error_reply), error_reply);
         return may_have_run ? with_effect(failure, effect::in_doubt) : failure;
     }
+
+private:
+    std::array<std::atomic<bool>, 3> may_release_{};
 };
 
 }  // namespace detail
