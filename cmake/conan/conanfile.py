@@ -1,11 +1,12 @@
-# The recipe for Conan 2. It uses the system's hiredis and fmt.
+# The recipe for Conan 2. It uses the system's hiredis and fmt. With C++17, as in Conan's default profile, the package has
+# only the basic tier.
 #
 #   conan create cmake/conan      then require tranca/VERSION, and find_package(tranca)
 import os
 import re
 
 from conan import ConanFile
-from conan.tools.build import check_min_cppstd
+from conan.tools.build import check_min_cppstd, valid_min_cppstd
 from conan.tools.cmake import CMake, CMakeToolchain, cmake_layout
 from conan.tools.files import copy, load
 from conan.tools.system.package_manager import Apt
@@ -25,6 +26,10 @@ class Tranca(ConanFile):
     def _tree(self):
         return os.path.join(self.recipe_folder, "..", "..")
 
+    @property
+    def _has_client_tier(self):
+        return valid_min_cppstd(self, 20)
+
     def export_sources(self):
         for pattern in "CMakeLists.txt", "LICENSE", "cmake/*", "docs/*", "include/*", "src/*":
             copy(self, pattern, self._tree, self.export_sources_folder)
@@ -34,10 +39,11 @@ class Tranca(ConanFile):
         self.version = re.search(r"VERSION (\d+\.\d+\.\d+)", project).group(1)
 
     def validate(self):
-        check_min_cppstd(self, 20)
+        check_min_cppstd(self, 17)
 
     def system_requirements(self):
-        Apt(self).install(["libhiredis-dev", "libfmt-dev", "libssl-dev"], check=True)
+        for_client_tier = ["libfmt-dev", "libssl-dev"] if self._has_client_tier else []
+        Apt(self).install(["libhiredis-dev", *for_client_tier], check=True)
 
     def layout(self):
         cmake_layout(self)
@@ -46,6 +52,7 @@ class Tranca(ConanFile):
         toolchain = CMakeToolchain(self)
         for part in "TESTS", "EXAMPLES", "BENCH", "TOOL":
             toolchain.cache_variables[f"TRANCA_BUILD_{part}"] = False
+        toolchain.cache_variables["TRANCA_BUILD_CLIENT"] = self._has_client_tier
         toolchain.generate()
 
     def build(self):
@@ -61,4 +68,4 @@ class Tranca(ConanFile):
         # The library's own package files know what it was built with.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = [os.path.join("lib", "cmake", "tranca")]
-        self.cpp_info.libs = ["tranca"]
+        self.cpp_info.libs = ["tranca"] if self._has_client_tier else []

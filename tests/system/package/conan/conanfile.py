@@ -1,7 +1,8 @@
-# Builds and runs the consumer in ../find_package against the newly created package.
+# Builds and runs the consumer in ../find_package, or with C++17 that in ../basic_only, against the newly created package.
 import os
 
 from conan import ConanFile
+from conan.tools.build import valid_min_cppstd
 from conan.tools.cmake import CMake, cmake_layout
 
 
@@ -17,7 +18,7 @@ class Consumer(ConanFile):
 
     def build(self):
         cmake = CMake(self)
-        cmake.configure(build_script_folder="../find_package")
+        cmake.configure(build_script_folder="../find_package" if valid_min_cppstd(self, 20) else "../basic_only")
         cmake.build()
 
     def test(self):
