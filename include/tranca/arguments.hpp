@@ -3,6 +3,8 @@
 /// @file
 /// The commands that an application passes to either tier.
 
+#include <tranca/detail/common/require_cxx17.hpp>
+
 #include <cstddef>
 #include <initializer_list>
 #include <iterator>
