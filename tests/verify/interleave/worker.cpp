@@ -41,7 +41,8 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
 }
 
 redisContext* worker::connect_to_gate() {
-    auto context = detail::hiredis::open_context({.unix_socket = gate_.socket_path(), .command_timeout = 1h});
+    detail::hiredis::context_ptr context{::redisConnectUnix(gate_.socket_path().c_str())};
+    ::redisSetTimeout(context.get(), detail::os::to_timeval(1h));
     thread_.stepped_socket = context->fd;
     return context.release();
 }
