@@ -134,7 +134,8 @@ private:
         backoff polling{milliseconds{1}, milliseconds{20}};
         for (;;) {
             const os::connect_detector detector;
-            borrowed result{pool_.borrow(), detector.has_seen_attempt()};
+            borrowed result{pool_.borrow(), false};
+            result.has_connected = detector.has_seen_attempt(result.context && result.context->err != 0);
             if (result.context || result.has_connected || clock::now() >= deadline) return result;
             result.context.reset();  // Gives back an empty handle.
             std::this_thread::sleep_for(polling.next_pause());
