@@ -44,7 +44,9 @@ public:
         if (context->err != 0) throw std::runtime_error{context->errstr};
         try {
             auto result = hiredis::round_trip(*context, {command}, timeout_).front();
-            if (result.is_error() && starts_with(result.text(), "READONLY")) hiredis::invalidate(*context);
+            // Before Redis 7, the error of a script has the code in the middle.
+            const bool is_replica = result.is_error() && result.text().find("READONLY") != std::string::npos;
+            if (is_replica) hiredis::invalidate(*context);
             return result;
         } catch (const error& failure) {
             throw std::runtime_error{failure.text()};
