@@ -31,7 +31,7 @@ std::shared_ptr<basic::connection> pool(const address& server, milliseconds time
     return connection_on(filled_pool(server, timeout), [](context_pool& contexts) { return contexts.adapter(); });
 }
 
-// A typical wrapper class, which notices a broken context only by using it, reconnects for the next command, and has a
+// A typical wrapper class, which detects a broken context only by using it, reconnects for the next command, and has a
 // single type of exception.
 class application_client {
 public:
