@@ -4,17 +4,12 @@
 namespace tranca::testing {
 namespace {
 
-// For the tests that use rejecting_writes().
-#define SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED()              \
-    if (std::stoi(server.raw().info("redis_version")) < 7) \
-    GTEST_SKIP() << "before Redis 7, scripts ignore min-replicas-to-write"
-
 class Outage : public connection_fixture {
 protected:
     Outage() { lock.acquire().release(); }
 
     /// Makes Redis reject all writes, which is an outage that even a borrowed context survives.
-    [[nodiscard]] fault rejecting_writes() { return no_replicas(server); }
+    [[nodiscard]] fault rejecting_writes() { return disk_error(server); }
 
     [[nodiscard]] basic::guard acquire(const std::string& name, milliseconds ttl = 1min) {
         return basic::px_lock{redis, name, {ttl}}.acquire();
@@ -33,7 +28,6 @@ using OutageWithReconnect = Outage;
 INSTANTIATE_FOR_CONNECTIONS_WITH(OutageWithReconnect, can_reconnect);
 
 TEST_P(Outage, IsFollowedByTheReleasesThatItHasPrevented) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     std::vector<basic::guard> guards;
     for (int i = 0; i < 20; ++i)
         guards.push_back(acquire("job" + std::to_string(i)));
@@ -47,7 +41,6 @@ TEST_P(Outage, IsFollowedByTheReleasesThatItHasPrevented) {
 }
 
 TEST_P(Outage, DoesNotMakeALockBusyForItsLastHolder) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     auto held = lock.acquire();
     auto outage = rejecting_writes();
     held = {};
@@ -56,7 +49,6 @@ TEST_P(Outage, DoesNotMakeALockBusyForItsLastHolder) {
 }
 
 TEST_P(Outage, DoesNotLeadToTheReleaseOfADetachedToken) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     const auto token = lock.acquire().detach();
     auto outage = rejecting_writes();
     EXPECT_EQ(lock.release(token), release_result::unknown);
@@ -66,7 +58,6 @@ TEST_P(Outage, DoesNotLeadToTheReleaseOfADetachedToken) {
 }
 
 TEST_P(Outage, LeavesAReleaseOnlyUntilItsTtlEnds) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     auto held = acquire("brief", 1s);
     auto outage = rejecting_writes();
     held = {};
@@ -79,7 +70,6 @@ TEST_P(Outage, LeavesAReleaseOnlyUntilItsTtlEnds) {
 }
 
 TEST_P(Outage, LeavesReleasesThatNeverFailAnotherOperation) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     std::array guards{acquire("job1"), acquire("job2"), acquire("job3")};
     auto held = lock.acquire();
     auto outage = rejecting_writes();
@@ -91,7 +81,6 @@ TEST_P(Outage, LeavesReleasesThatNeverFailAnotherOperation) {
 }
 
 TEST_P(Outage, LeavesNothingForAForkedChildOrTheDestructor) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     auto own = connect_directly();
     auto held = basic::px_lock{*own, "thing"}.acquire();
     auto outage = rejecting_writes();
@@ -106,28 +95,25 @@ TEST_P(Outage, LeavesNothingForAForkedChildOrTheDestructor) {
 }
 
 TEST_P(Outage, FailsTheFirstAttemptOfAWaitAtOnce) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     const auto outage = rejecting_writes();
     EXPECT_TRUE(takes_between(0ms, timeout, [&] {
-        EXPECT_TRUE(fails_with(errc::no_replicas, "lock:thing", [&] { return lock.try_acquire_for(1min); }));
+        EXPECT_TRUE(fails_with(errc::misconf, "lock:thing", [&] { return lock.try_acquire_for(1min); }));
     }));
 }
 
 TEST_P(Outage, IsPolledWithBackoffAndThrownAtTheDeadline) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     inspect({"SET", lock.main_key(), "another program"});
     auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(5s); });
     std::this_thread::sleep_for(300ms);
     const auto outage = rejecting_writes();
     proxy.forget_commands();
     EXPECT_EQ(waiter.wait_for(4s), std::future_status::timeout);
-    EXPECT_TRUE(fails_with(errc::no_replicas, "lock:thing", [&] { return waiter.get(); }));
+    EXPECT_TRUE(fails_with(errc::misconf, "lock:thing", [&] { return waiter.get(); }));
     EXPECT_GE(proxy.commands("SET"), 5U);
     EXPECT_LE(proxy.commands("SET"), 20U);
 }
 
 TEST_P(Outage, DoesNotDelayAWaitThatIsStopped) {
-    SKIP_UNLESS_SCRIPTS_CAN_BE_REJECTED();
     struct {
         bool stop_requested() const { return clock::now() > at; }
         clock::time_point at = clock::now() + 5s;
