@@ -2,6 +2,21 @@
 tranca_add_tests(basic_test *_test.cpp BASIC_TIER 20 SHARDS 2)
 tranca_add_tests(basic_cxx17_test contract/*.cpp BASIC_TIER 17 SHARDS 6)
 
+# Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
+add_library(basic_plugin MODULE plugin.cpp)
+target_link_libraries(basic_plugin PRIVATE tranca::basic)
+set_target_properties(basic_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+tranca_warnings(basic_plugin)
+tranca_test_flags(basic_plugin)
+
+# Lets a program that contains the contract suite load the plugin.
+function(tranca_use_basic_plugin target)
+  add_dependencies(${target} basic_plugin)
+  target_compile_definitions(${target} PRIVATE TRANCA_TEST_PLUGIN="$<TARGET_FILE:basic_plugin>")
+  target_link_libraries(${target} PRIVATE ${CMAKE_DL_LIBS})
+endfunction()
+tranca_use_basic_plugin(basic_cxx17_test)
+
 if(TRANCA_BUILD_EXAMPLES)
   add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context tranca_example_basic_calls_per_account)
   target_compile_definitions(basic_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_basic_lock>")

@@ -2,6 +2,7 @@
 if(TARGET tranca_redis_plus_plus)
   tranca_add_tests(redis_plus_plus_test *.cpp ../basic/contract/*_test.cpp BASIC_TIER 20 SHARDS 6 REAL_TIME)
   target_link_libraries(redis_plus_plus_test PRIVATE tranca_redis_plus_plus)
+  tranca_use_basic_plugin(redis_plus_plus_test)
 else()
   tranca_add_skipped(redis_plus_plus_test "an installation of redis-plus-plus in CMAKE_PREFIX_PATH")
 endif()

@@ -1,5 +1,8 @@
-// A connection inside an unusual process: closed streams, no free descriptors, static objects, signals and fibers.
+// A connection inside an unusual process: closed streams, no free descriptors, static objects, signals, fibers and
+// plugins.
+#include <dlfcn.h>
 #include <sys/resource.h>
+#include <ucontext.h>
 
 #include "basic/contract/connection_fixture.hpp"
 #include "support/signals.hpp"
@@ -124,6 +127,46 @@ TEST_P(HostProcessOfContexts, NeverGivesAFiberTheReplyOfAnother) {
     EXPECT_FALSE(is_granted);
     const bool has_one_context = kind.name == "factory"sv || kind.name == "borrowed"sv;
     EXPECT_EQ(failure.has_value(), has_one_context);
+}
+
+TEST_P(HostProcess, RunsOnTheSmallStackOfAFiber) {
+    if (address_sanitizer || thread_sanitizer) GTEST_SKIP() << "the sanitizers need much larger stacks";
+    static std::function<void()> work;
+    work = [&] { lock.acquire().commit({{"INCR", "a"}}); };
+    work();  // Connects, and lets the dynamic linker bind its symbols.
+
+    constexpr char untouched = '#';
+    std::vector<char> stack(1'024 * 1'024, untouched);
+    ucontext_t caller{};
+    ucontext_t fiber{};
+    ::getcontext(&fiber);
+    fiber.uc_stack.ss_sp = stack.data();
+    fiber.uc_stack.ss_size = stack.size();
+    fiber.uc_link = &caller;
+    void (*const entry)() = [] { work(); };
+    ::makecontext(&fiber, entry, 0);
+    ::swapcontext(&caller, &fiber);
+
+    EXPECT_EQ(inspect({"GET", "a"}), "2");
+    const auto deepest = std::find_if(stack.begin(), stack.end(), [](char byte) { return byte != untouched; });
+    EXPECT_LT(stack.end() - deepest, 32 * 1'024);  // The read buffer of hiredis takes half of this.
+}
+
+TEST_P(HostProcess, LendsItsConnectionToAPluginWithItsOwnCopyOfTheLibrary) {
+    void* const plugin = ::dlopen(TRANCA_TEST_PLUGIN, RTLD_NOW);  // Never unloaded; see docs/integration.md.
+    ASSERT_NE(plugin, nullptr) << ::dlerror();
+    using function = void(basic::connection&, basic::guard&);
+    auto* const try_to_acquire = reinterpret_cast<function*>(::dlsym(plugin, "try_to_acquire"));
+
+    basic::guard held;
+    {
+        const auto outage = out_of_memory(server);
+        EXPECT_EQ(error_of([&] { try_to_acquire(redis, held); }).code(), errc::out_of_memory);
+    }
+    try_to_acquire(redis, held);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_FALSE(lock.try_acquire().empty());
 }
 
 }  // namespace
