@@ -124,6 +124,11 @@ public:
     client(std::string_view host, Port port, client_options options = {})
         : client(single_server(host, static_cast<std::int64_t>(port)), std::move(options)) {}
 
+    /// Creates a client as the previous constructor does, and rejects the null of an unset environment variable.
+    template <std::integral Port>
+    client(const char* host, Port port, client_options options = {})
+        : client(std::string_view{host != nullptr ? host : ""}, port, std::move(options)) {}
+
     /// Creates a client from an endpoint, without connecting.
     ///
     /// @param where The address and connection settings.

@@ -30,6 +30,12 @@ TEST(Url, IsRejectedIfItsEnvironmentVariableIsUnset) {
     EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return basic::connection_options::parse(unset); }));
 }
 
+TEST(Host, IsRejectedIfItsEnvironmentVariableIsUnset) {
+    const char* const unset = std::getenv("TRANCA_UNSET_VARIABLE");
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { return client{unset, 6379}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { basic::connection{unset, 6379}; }));
+}
+
 // The client tier fixes the failure modes of the last lock and the last semaphore.
 class ClientTier : public basic_fixture {
 protected:

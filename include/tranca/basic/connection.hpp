@@ -62,6 +62,9 @@ public:
     /// @throws error with errc::invalid_argument for a bad host or port.
     connection(const std::string& host, int port) : connection(connection_options{host, port}) {}
 
+    /// Uses a server as the previous constructor does, and rejects the null of an unset environment variable.
+    connection(const char* host, int port) : connection(std::string{host != nullptr ? host : ""}, port) {}
+
     /// Uses the server at `url`, which is a string in one of the forms that connection_options::parse() accepts.
     /// @throws error with errc::invalid_url if the URL is null, is malformed or needs the client tier, or with
     ///     errc::invalid_argument for an invalid setting.
