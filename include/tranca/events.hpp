@@ -47,8 +47,6 @@ struct event {
         lease_lost = 3,
         /// A renewal failed with a permanent error. Consecutive failures for the same reason are reported once.
         renewal_refused = 4,
-        /// This event is no longer reported since version 2.0.
-        waits_for_itself = 5,
         /// A wait without a deadline is continuing through an outage. This is reported once per wait and outage.
         server_unavailable = 6,
         /// An acquire has started. It is followed by `acquired`, `busy`, `failed` or `in_doubt`.

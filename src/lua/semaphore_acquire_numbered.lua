@@ -4,8 +4,7 @@
 -- Keys:       holders, queue, tickets, state
 -- Arguments:  pending owner, grace period of the state, declared limit, TTL, and for a waiter its stamp and channel.
 --             Without arguments, the script is only loaded.
--- Returns:    "<fencing token> <number>...", the recorded limit if it differs from the declared one, a busy reply, or
---             0 if the numbers of a holder that runs tranca 1.0 are unknown
+-- Returns:    "<fencing token> <number>...", the recorded limit if it differs from the declared one, or a busy reply
 --- @include holders
 --- @include acquire_permits
 --- @include find_owner
@@ -15,11 +14,7 @@
 local function free_numbers(holders, count)
   local is_taken = {}
   for _, member in ipairs(redis.call('ZRANGE', holders.key, '0', '-1')) do
-    local numbers = numbers_of(holders, member)
-    if not numbers then
-      return nil
-    end
-    for number in string.gmatch(numbers, '%d+') do
+    for number in string.gmatch(numbers_of(member), '%d+') do
       is_taken[tonumber(number)] = true
     end
   end
@@ -34,16 +29,11 @@ local function free_numbers(holders, count)
 end
 
 local function reply_with_numbers(holders, request)
-  local numbers = numbers_of(holders, request.owner)
+  local numbers = numbers_of(request.owner)
   if numbers == '' then
     numbers = free_numbers(holders, role_of(request.owner))
-    if not numbers then
-      return 0
-    end
     redis.call('ZADD', holders.key, request.expiry, with_numbers(request.owner, numbers))
     redis.call('ZREM', holders.key, request.owner)
-    -- tranca 1.0 caches the taken numbers in this field. Without it, that version waits until this holder has left.
-    redis.call('HDEL', holders.state, 'in-use')
   end
   return next_fence(holders) .. numbers
 end

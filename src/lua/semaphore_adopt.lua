@@ -17,8 +17,8 @@ local holders = open_holders(KEYS[1], KEYS[2], grace)
 local offer, adopter = find_owner(holders.key, ARGV[1]), find_owner(holders.key, ARGV[2])
 
 local is_repeated = holds(holders.key, adopter, holders.now)
-local numbers = numbers_of(holders, is_repeated and adopter or offer)
-if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
+local numbers = numbers_of(is_repeated and adopter or offer)
+if not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
 extend_key(holders.key, '1')  -- This no-op write lets the following ones succeed at maxmemory.

@@ -155,27 +155,11 @@ TEST_F(SemaphoreScripts, StoreNumbersInTheMemberAndFindThemByToken) {
     EXPECT_THAT(members("lock"), ElementsAre(c + "#2", c + "|2n|z\n 1 2"));
 }
 
-TEST_F(SemaphoreScripts, AvoidTheNumbersOfVersion1AndInvalidateItsBitmap) {
-    add_member(a + "|1n|old");
-    raw.checked_command({"HSET", "state", a, " 0", "in-use", "101"});
-    EXPECT_EQ(permit_numbers_for(b + "|1p|x"), "1");
-    EXPECT_TRUE(raw.checked_command({"HGET", "state", "in-use"}).is_nil());
-    raw.del("state");
-    EXPECT_EQ(eval(scripts::semaphore_acquire_numbered, {c + "|1p|x", grace, "4", ttl}), 0);
-}
-
-TEST_F(SemaphoreScripts, NumberThePermitsThatAReleaseOfVersion1HasReserved) {
+TEST_F(SemaphoreScripts, NumberThePermitsThatAHandoverHasReserved) {
     for (const auto* const suffix : {"|4p|x", "#2", "#3", "#4"})
         add_member(a + suffix);
     EXPECT_EQ(permit_numbers_for(a + "|4p|x"), "0 1 2 3");
     EXPECT_THAT(members("lock"), ::testing::SizeIs(4));
-}
-
-TEST_F(SemaphoreScripts, LeaveANumberedWaiterOfVersion1InTheQueue) {
-    raw.checked_command({"ZADD", "queue", "1", a + "|1n|old"});
-    raw.checked_command({"HSET", "tickets", a + "|1n|old", std::to_string(wall_time() + 9'000) + " 7 40000 "});
-    EXPECT_TRUE(is_busy(eval(scripts::semaphore_acquire_numbered, {b + "|1p|x", grace, "4", ttl})));
-    EXPECT_THAT(members("lock"), IsEmpty());
 }
 
 TEST_F(SemaphoreScripts, RepeatTheSameNumberDespiteALeftoverTicket) {

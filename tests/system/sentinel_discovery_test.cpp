@@ -226,7 +226,7 @@ TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
     }
 }
 
-TEST_F(SentinelDiscovery, NeedsOnlyTheSentinelPermissionsOfVersion1) {
+TEST_F(SentinelDiscovery, NeedsOnlyThePermissionToAskForTheMaster) {
     for (std::size_t i = 0; i < sentinel_set::size; ++i)
         ASSERT_EQ(set.sentinel_command(i, {"ACL", "SETUSER", "narrow", "on", ">pw", "resetchannels",
                                            "+sentinel|get-master-addr-by-name"}),

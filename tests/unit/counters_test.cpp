@@ -4,11 +4,13 @@
 namespace tranca::testing {
 namespace {
 
-// Enumerates the event kinds by counting up until to_string() no longer recognizes the value.
+// Returns the event kinds that to_string() recognizes.
 std::vector<event::kind> every_kind() {
     std::vector<event::kind> kinds;
-    for (int number = 0; to_string(static_cast<event::kind>(number)) != "unknown"; ++number)
-        kinds.push_back(static_cast<event::kind>(number));
+    for (int number = 0; number < 100; ++number) {
+        const auto kind = static_cast<event::kind>(number);
+        if (to_string(kind) != "unknown") kinds.push_back(kind);
+    }
     return kinds;
 }
 
@@ -53,7 +55,7 @@ std::map<std::string, double> samples_of(const counters& metrics, std::string_vi
 
 TEST(Counters, CountEachEventKindSeparately) {
     const auto kinds = every_kind();
-    ASSERT_EQ(kinds.size(), 17U);
+    ASSERT_EQ(kinds.size(), 16U);
     counters metrics;
     for (std::size_t index = 0; index < kinds.size(); ++index)
         for (std::size_t times = 0; times <= index; ++times)
@@ -112,7 +114,7 @@ TEST(Counters, EndEachHoldExactlyOnce) {
         const auto first = clock::now() - 2h, second = first + 1h;
         report(metrics, acquired, {}, first);
         report(metrics, acquired, {}, second);
-        for (const auto other : {renewed, renewal_refused, waits_for_itself, server_unavailable})
+        for (const auto other : {renewed, renewal_refused, server_unavailable})
             report(metrics, other, {}, first);
         EXPECT_EQ(metrics.held(), 2U);
         for (const auto again : {end, release_expired})

@@ -8,13 +8,9 @@ local function hand_over_permits(holders, queue, limit, request)
     if not ticket then
       return nil
     end
-    local weight, letter = role_of(ticket.owner)
+    local weight = role_of(ticket.owner)
     if weight <= limit then  -- Otherwise it can never fit, and is dropped so that it does not block the queue.
       if holders.count + weight > limit then
-        return ticket
-      end
-      if letter == 'n' then  -- Only the script of tranca 1.0 can assign numbers to a waiter of that version.
-        notify(ticket, RETRY_STAMP, '')
         return ticket
       end
       add_holder(holders, ticket.owner, ticket.expiry)

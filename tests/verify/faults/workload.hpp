@@ -64,7 +64,7 @@ struct workload_settings {
     std::uint64_t seed{1};
     std::int64_t client{0};
     std::int64_t threads{1};
-    std::size_t max_queued_waiters{1'000'000};  // unbounded as in 2.0, so that a crowd makes a long queue on the server
+    std::size_t max_queued_waiters{1'000'000};  // unbounded, so that a crowd makes a long queue on the server
     milliseconds ttl{400};
     milliseconds wait{100};
     milliseconds hold{4};  // upper bound

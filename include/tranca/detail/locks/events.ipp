@@ -21,7 +21,6 @@ std::string_view to_string(event::kind type) noexcept {
     case event::kind::release_unknown: return "release_unknown";
     case event::kind::lease_lost: return "lease_lost";
     case event::kind::renewal_refused: return "renewal_refused";
-    case event::kind::waits_for_itself: return "waits_for_itself";
     case event::kind::server_unavailable: return "server_unavailable";
     case event::kind::asked: return "asked";
     case event::kind::acquired: return "acquired";
@@ -248,6 +247,7 @@ std::string counters::prometheus(std::string_view prefix) const {
     family("events_total", "counter", "Number of lock events, by kind.", [&](const auto& name, const group& each) {
         for (std::size_t i = 0; i < kind_count; ++i) {
             const auto type = static_cast<event::kind>(i);
+            if (to_string(type) == "unknown") continue;  // The numbering has a gap.
             append_sample(page, name, each.labels, fmt::format("kind=\"{}\"", to_string(type)), each.count(type));
         }
     });

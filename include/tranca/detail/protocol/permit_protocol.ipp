@@ -59,8 +59,6 @@ acquire_result permit_protocol::read(std::span<const reply> replies) const {
     const auto number = received.integer();
     if (is_semaphore() && number > 0)
         throw error(errc::limit_differs, fmt::format("its limit is {}, not {}", number, rules_.limit));
-    if (rules_.is_numbered && number == 0)
-        throw error(errc::try_again, "the server has lost the permit numbers of a holder that runs tranca 1.0");
     if (rules_.role == permit_role::upgrade && number == 0) return grant{};
     if (rules_.role == permit_role::upgrade && number == -1) throw lease_lost("the lease had ended on the server");
     throw error(errc::protocol, "unexpected integer reply to an acquire");

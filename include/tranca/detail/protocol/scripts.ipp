@@ -826,7 +826,7 @@ redis.call('PEXPIRE', fences, fence_ttl)
 return id
 )lua"};
 
-constinit const script semaphore_acquire{"d89f3d2907049cc1679b3f3ed057ef54b2cc8b1f",
+constinit const script semaphore_acquire{"a37fe9350349112a13263abf99d8cb1215d5b0a8",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -973,13 +973,9 @@ local function hand_over_permits(holders, queue, limit, request)
     if not ticket then
       return nil
     end
-    local weight, letter = role_of(ticket.owner)
+    local weight = role_of(ticket.owner)
     if weight <= limit then
       if holders.count + weight > limit then
-        return ticket
-      end
-      if letter == 'n' then
-        notify(ticket, RETRY_STAMP, '')
         return ticket
       end
       add_holder(holders, ticket.owner, ticket.expiry)
@@ -1070,7 +1066,7 @@ close_holders(holders)
 return rejection or 'OK'
 )lua"};
 
-constinit const script semaphore_acquire_numbered{"d725a935d90da659f997cacef8027e406c5ac325",
+constinit const script semaphore_acquire_numbered{"8789392ae499593d830a29e31a72e23112785eee",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1217,13 +1213,9 @@ local function hand_over_permits(holders, queue, limit, request)
     if not ticket then
       return nil
     end
-    local weight, letter = role_of(ticket.owner)
+    local weight = role_of(ticket.owner)
     if weight <= limit then
       if holders.count + weight > limit then
-        return ticket
-      end
-      if letter == 'n' then
-        notify(ticket, RETRY_STAMP, '')
         return ticket
       end
       add_holder(holders, ticket.owner, ticket.expiry)
@@ -1317,15 +1309,10 @@ local function find_owner(holders_key, owner)
   end
   return owner
 end
-local function numbers_of(holders, member)
+local function numbers_of(member)
   local NUMBERED = 'n'
   local _, letter = role_of(member)
-  if letter ~= NUMBERED then
-    return ''
-  end
-  local line_feed = string.find(member, '\n', 1, true)
-  return line_feed and string.match(member, '^\n([ %d]+)', line_feed)
-    or redis.call('HGET', holders.state, token_of(member))
+  return letter == NUMBERED and string.match(member, '\n([ %d]+)') or ''
 end
 local function with_numbers(owner, numbers)
   return string.gsub(owner, 'p|', 'n|', 1) .. '\n' .. numbers
@@ -1341,11 +1328,7 @@ end
 local function free_numbers(holders, count)
   local is_taken = {}
   for _, member in ipairs(redis.call('ZRANGE', holders.key, '0', '-1')) do
-    local numbers = numbers_of(holders, member)
-    if not numbers then
-      return nil
-    end
-    for number in string.gmatch(numbers, '%d+') do
+    for number in string.gmatch(numbers_of(member), '%d+') do
       is_taken[tonumber(number)] = true
     end
   end
@@ -1359,15 +1342,11 @@ local function free_numbers(holders, count)
   return ' ' .. table.concat(free, ' ')
 end
 local function reply_with_numbers(holders, request)
-  local numbers = numbers_of(holders, request.owner)
+  local numbers = numbers_of(request.owner)
   if numbers == '' then
     numbers = free_numbers(holders, role_of(request.owner))
-    if not numbers then
-      return 0
-    end
     redis.call('ZADD', holders.key, request.expiry, with_numbers(request.owner, numbers))
     redis.call('ZREM', holders.key, request.owner)
-    redis.call('HDEL', holders.state, 'in-use')
   end
   return next_fence(holders) .. numbers
 end
@@ -1385,7 +1364,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_adopt{"b48abcb6afdc7c6c25c48cfcf99a7b9d761cdf40",
+constinit const script semaphore_adopt{"60dbe0e91cdf19acd62e4c260cb5d27eaf556882",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1483,15 +1462,10 @@ local function find_owner(holders_key, owner)
   end
   return owner
 end
-local function numbers_of(holders, member)
+local function numbers_of(member)
   local NUMBERED = 'n'
   local _, letter = role_of(member)
-  if letter ~= NUMBERED then
-    return ''
-  end
-  local line_feed = string.find(member, '\n', 1, true)
-  return line_feed and string.match(member, '^\n([ %d]+)', line_feed)
-    or redis.call('HGET', holders.state, token_of(member))
+  return letter == NUMBERED and string.match(member, '\n([ %d]+)') or ''
 end
 local function with_numbers(owner, numbers)
   return string.gsub(owner, 'p|', 'n|', 1) .. '\n' .. numbers
@@ -1508,8 +1482,8 @@ local grace, ttl = ARGV[3], ARGV[4]
 local holders = open_holders(KEYS[1], KEYS[2], grace)
 local offer, adopter = find_owner(holders.key, ARGV[1]), find_owner(holders.key, ARGV[2])
 local is_repeated = holds(holders.key, adopter, holders.now)
-local numbers = numbers_of(holders, is_repeated and adopter or offer)
-if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
+local numbers = numbers_of(is_repeated and adopter or offer)
+if not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
 extend_key(holders.key, '1')
@@ -1522,7 +1496,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_release{"0b0a2b609614c1b2428eabd18c5c6535b8ed3b1b",
+constinit const script semaphore_release{"7dfe1c4359da4d46952c17defbf26954b570a021",
 R"lua(local function token_of(owner)
   local TOKEN_SIZE = 32
   return string.sub(owner, 1, TOKEN_SIZE)
@@ -1690,13 +1664,9 @@ local function hand_over_permits(holders, queue, limit, request)
     if not ticket then
       return nil
     end
-    local weight, letter = role_of(ticket.owner)
+    local weight = role_of(ticket.owner)
     if weight <= limit then
       if holders.count + weight > limit then
-        return ticket
-      end
-      if letter == 'n' then
-        notify(ticket, RETRY_STAMP, '')
         return ticket
       end
       add_holder(holders, ticket.owner, ticket.expiry)
@@ -1714,7 +1684,7 @@ close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script semaphore_set_limit{"4c44870e2451eb11a73bc9b7cb00600d9cc8cdfd",
+constinit const script semaphore_set_limit{"d9920addd2ab005feb53694ae43100617bfd1346",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1850,13 +1820,9 @@ local function hand_over_permits(holders, queue, limit, request)
     if not ticket then
       return nil
     end
-    local weight, letter = role_of(ticket.owner)
+    local weight = role_of(ticket.owner)
     if weight <= limit then
       if holders.count + weight > limit then
-        return ticket
-      end
-      if letter == 'n' then
-        notify(ticket, RETRY_STAMP, '')
         return ticket
       end
       add_holder(holders, ticket.owner, ticket.expiry)

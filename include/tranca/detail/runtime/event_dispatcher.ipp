@@ -13,7 +13,6 @@ bool is_failure(event::kind type) noexcept {
     case event::kind::release_unknown:
     case event::kind::lease_lost:
     case event::kind::renewal_refused:
-    case event::kind::waits_for_itself:
     case event::kind::background_error:
     case event::kind::discovery_failed:
     case event::kind::server_unavailable: return true;
