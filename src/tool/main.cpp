@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <climits>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -20,6 +18,7 @@
 #include <fmt/format.h>
 
 #include <tranca/client.hpp>
+#include <tranca/detail/system/process_identity.hpp>
 
 #include "commands.hpp"
 #include "password.hpp"
@@ -44,13 +43,6 @@ std::string default_url() {
 
 // A CLI11 validator. An empty value often comes from an unset shell variable, and must not select the default.
 std::string reject_empty(const std::string& value) { return value.empty() ? "the value cannot be empty" : ""; }
-
-// Duplicates the library's default label, which is not exposed, because detecting nested runs requires it.
-std::string default_label() {
-    std::array<char, HOST_NAME_MAX + 1> host{};
-    ::gethostname(host.data(), host.size() - 1);
-    return std::string{host.data()} + ":" + std::to_string(::getpid());
-}
 
 struct program {
     program() {
@@ -114,7 +106,7 @@ struct program {
             const bool runs_once = job.at_least > milliseconds{0};
             job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || runs_once ? milliseconds{0} : milliseconds::max();
             job.prefix = prefix;
-            if (job.label.empty()) job.label = default_label();
+            if (job.label.empty()) job.label = detail::os::process_label();  // Nested runs compare it.
             action = [this](const endpoint& server) { return run_job(server, job); };
         });
     }

@@ -61,7 +61,7 @@ TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
 // The release of a basic lock notifies nobody, which a waiter has to infer from the owner token.
 TEST_F(ClientTier, MutexPollsForAPxLock) {
     auto basic_holder = basic::px_lock{redis, "thing", {60s}}.acquire();
-    EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_name() + ':' + std::to_string(::getpid())));
+    EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_label() + ':' + std::to_string(::getpid())));
     const auto releaser = call_after(500ms, [&] { basic_holder.release(); });
     EXPECT_TRUE(takes_between(400ms, 1'500ms, [&] { EXPECT_TRUE(mutex(second, "thing").try_acquire_for(10s)); }));
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <tranca/basic/connection.hpp>
+#include <tranca/detail/common/lease_margin.hpp>
 #include <tranca/detail/common/ownership.hpp>
 
 namespace tranca {
@@ -15,14 +16,11 @@ namespace detail {
 
 /// A TTL, and the part of it on which a holder may rely.
 struct lease_terms {
-    /// Subtracts the margin, the resolution of the server's clock and an allowance for clock drift.
     lease_terms(milliseconds full_ttl, std::optional<timespan> margin) : ttl(full_ttl) {
         require_positive(ttl, "ttl");
         if (margin) require_not_negative(*margin, "margin");
         if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
-        const std::chrono::nanoseconds whole = ttl;
-        const auto drift_allowance = whole / 1'000;
-        usable = whole - (margin ? std::chrono::nanoseconds{*margin} : whole / 10) - milliseconds{1} - drift_allowance;
+        usable = usable_time(ttl, margin ? clock::duration{*margin} : default_margin(ttl));
         if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
     }
 

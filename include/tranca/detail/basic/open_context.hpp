@@ -93,12 +93,13 @@ template <class Connect>
                                                                     purpose why, const os::numeric_address& previous) {
     if (!options.unix_socket.empty()) return {};
     if (why == purpose::addition) return {previous};
-    auto [addresses, dns_failure] = os::resolve_numeric(options.host, options.port);
-    if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + dns_failure);
+    const auto answer = os::look_up(options.host, options.port);
+    auto addresses = os::ipv4_first(answer);
+    if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + answer.reason);
     const auto found = std::find(addresses.begin(), addresses.end(), previous);
     if (found != addresses.end())
         std::rotate(addresses.begin(), why == purpose::replacement ? found + 1 : found, addresses.end());
-    return std::move(addresses);
+    return addresses;
 }
 
 /// Connects to a Unix socket, or else to one of `addresses`, which it stores in `address`.

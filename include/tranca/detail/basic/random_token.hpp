@@ -1,12 +1,11 @@
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <string>
 
 #include <tranca/detail/common/strings.hpp>
-#include <tranca/detail/system/cached_process_id.hpp>
 #include <tranca/detail/system/host.hpp>
+#include <tranca/detail/system/process_identity.hpp>
 #include <tranca/error.hpp>
 
 namespace tranca {
@@ -25,26 +24,9 @@ namespace detail {
     return digits;
 }
 
-/// Returns the host name without the characters that separate the parts of an owner token in either tier.
-[[nodiscard]] inline std::string host_label() {
-    const auto is_unusual = [](char c) {
-        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-        return !is_letter && (c < '0' || c > '9') && c != '.' && c != '-';
-    };
-    auto name = os::host_name();
-    std::replace_if(name.begin(), name.end(), is_unusual, '_');
-    return name;
-}
-
-/// Returns "<host>:<pid>".
-[[nodiscard]] inline std::string process_label() {
-    static const auto* const host = new std::string{host_label()};  // Leaked, because destructors may lock at exit.
-    return *host + ':' + std::to_string(os::cached_process_id());
-}
-
 /// Returns "<random token>@<host>:<pid>", from which the CLI identifies a holder. The client tier's separator is "-",
 /// which would make the waiters of a tranca::mutex expect a notification when this lock is released.
-[[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + process_label(); }
+[[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + os::process_label(); }
 
 }  // namespace detail
 }  // namespace TRANCA_ABI

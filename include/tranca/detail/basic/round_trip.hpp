@@ -19,7 +19,7 @@
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/detail/common/error_reply.hpp>
 #include <tranca/detail/system/blocking_socket.hpp>
-#include <tranca/detail/system/cached_process_id.hpp>
+#include <tranca/detail/system/process_identity.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

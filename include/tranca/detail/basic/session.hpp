@@ -22,7 +22,7 @@ public:
     session() {
         require_matching_hiredis();
         // A child would hang on these static variables if it were forked while another thread initializes them.
-        static_cast<void>(process_label());
+        static_cast<void>(os::process_label());
         static_cast<void>(error_category());
     }
     virtual ~session() = default;

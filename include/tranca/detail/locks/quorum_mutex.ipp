@@ -41,7 +41,7 @@ lease_times times_of(const quorum_options& options) {
     const auto drift = options.drift.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 100) + 2ms);
     require_not_negative(drift, "drift");
     if (drift == 0ms) return lease_times{lease};
-    const auto margin = lease.margin.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 10));
+    const auto margin = lease.margin.value_or(ceil_milliseconds(default_margin(lease.ttl)));
     if (drift >= lease.ttl || margin + drift >= lease.ttl)
         reject_argument("drift ({} ms) plus margin ({} ms) must be less than ttl ({} ms)", drift.count(),
                         margin.count(), lease.ttl.count());

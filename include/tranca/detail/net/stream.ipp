@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <tranca/detail/protocol/key.hpp>
+#include <tranca/detail/system/resolver.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {
 
@@ -57,7 +58,7 @@ void set_keepalive(int descriptor, const endpoint& where) noexcept {
 }
 
 endpoint::address numeric_address(const os::socket_address& address) {
-    auto [host, port] = os::host_and_port(address);
+    auto [host, port] = os::to_numeric(address);
     return {std::move(host), port};
 }
 

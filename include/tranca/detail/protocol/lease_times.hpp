@@ -13,6 +13,7 @@
 
 #include <array>
 
+#include <tranca/detail/common/lease_margin.hpp>
 #include <tranca/detail/util/hash.hpp>
 #include <tranca/detail/util/lease_clock.hpp>
 #include <tranca/error.hpp>
@@ -52,13 +53,13 @@ public:
     /// Returns the time until which a holder can rely on a lease requested at `sent`.
     template <class Time>
     [[nodiscard]] Time safe_until(Time sent) const noexcept {
-        return endless_ ? Time::max() : sent + ttl_ - precision - drift() - margin_;
+        return endless_ ? Time::max() : sent + usable_time(ttl_, margin_);
     }
 
     /// Returns the time by which the server has expired a key that was set before `now`.
     template <class Time>
     [[nodiscard]] Time expired_by(Time now) const noexcept {
-        return endless_ ? Time::max() : now + ttl_ + precision + drift();
+        return endless_ ? Time::max() : now + ttl_ + expiry_precision + drift_allowance(ttl_);
     }
 
     /// Hashes all settings, so that only locks with equal settings share a local queue.
@@ -74,18 +75,11 @@ public:
         if (now >= safe_until(start)) throw late_grant(now - start);
     }
 
-    /// How far a key's expiry may deviate from its TTL. The server counts from the start of the current millisecond.
-    /// Since Redis 7.2, active expiry removes a key when its last millisecond starts.
-    static constexpr milliseconds precision{1};
-
     /// Shortens the renewal interval if it is longer. A lease without renewals does not get any.
     void renew_at_least_every(milliseconds interval) noexcept { renew_every_ = std::min(renew_every_, interval); }
 
 private:
     lease_times() noexcept : endless_(true) {}
-
-    // How far the client's and the server's clock may diverge during one TTL.
-    [[nodiscard]] clock::duration drift() const noexcept { return clock::duration{ttl_} / 1'000; }
 
     milliseconds ttl_{0};
     milliseconds renew_every_{0};

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
-#include <tranca/detail/system/host.hpp>
+#include <tranca/detail/system/process_identity.hpp>
 #include <tranca/detail/util/threads.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {
@@ -16,8 +16,7 @@ const std::string& checked_label(const std::string& label) {
 }
 
 struct default_label {
-    default_label() { text = fmt::format("{}:{}", os::host_name(), os::process_id()); }
-    std::string text;
+    std::string text = os::process_label();
 };
 
 const std::string& label_or_default(const std::string& label) {
@@ -38,13 +37,13 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     require_positive(options.ttl, "ttl");
     if (options.margin) {
         require_not_negative(*options.margin, "margin");
-        const auto certain = ttl_ > precision ? ttl_ - precision : ttl_;
-        // The first comparison is in milliseconds, because a huge margin would overflow the finer unit of drift().
-        if (*options.margin >= options.ttl || *options.margin >= certain - drift())
+        const auto certain = ttl_ > expiry_precision ? ttl_ - expiry_precision : ttl_;
+        // The first comparison is in milliseconds, because a huge margin would overflow the finer unit of the drift.
+        if (*options.margin >= options.ttl || *options.margin >= certain - drift_allowance(ttl_))
             reject_argument("margin ({} ms) must be less than ttl ({} ms) minus 1 ms and 0.1% for clock drift",
                             options.margin->count(), options.ttl.count());
     }
-    margin_ = options.margin ? clock::duration{*options.margin} : clock::duration{options.ttl} / 10;
+    margin_ = options.margin ? clock::duration{*options.margin} : default_margin(options.ttl);
     require_not_negative(options.max_hold, "max_hold");
     max_hold_ = options.max_hold;
     renew_every_ = options.renew_every.value_or(options.ttl / 3);

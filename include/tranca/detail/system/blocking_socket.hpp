@@ -6,11 +6,9 @@
 #include <winsock2.h>
 #else
 #include <fcntl.h>
-#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <sys/un.h>
 #endif
 
 #include <array>
@@ -18,13 +16,13 @@
 #include <chrono>
 #include <csignal>
 #include <cstddef>
-#include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
 #include <vector>
 
 #include <tranca/detail/system/host.hpp>
+#include <tranca/detail/system/resolver.hpp>
 #include <tranca/detail/system/socket_options.hpp>
 
 namespace tranca {
@@ -55,7 +53,6 @@ using poll_timeout = std::chrono::duration<int, std::milli>;
 
 #ifndef _WIN32
 
-inline constexpr std::size_t max_unix_socket_path = sizeof(sockaddr_un::sun_path) - 1;
 inline constexpr int no_socket = -1;
 
 inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeout) noexcept {
@@ -63,8 +60,6 @@ inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeou
 }
 
 inline void make_blocking(int socket) noexcept { ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK); }
-
-[[nodiscard]] inline std::string resolver_message(int status) { return ::gai_strerror(status); }
 
 /// Returns the socket's receive timeout, or zero if it has none.
 [[nodiscard]] inline std::chrono::milliseconds receive_timeout(int socket) noexcept {
@@ -94,7 +89,6 @@ inline void reserve_standard_streams() noexcept {
 
 #else
 
-inline constexpr std::size_t max_unix_socket_path = 107;
 inline constexpr SOCKET no_socket = INVALID_SOCKET;
 
 inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeout) noexcept {
@@ -105,8 +99,6 @@ inline void make_blocking(SOCKET socket) noexcept {
     u_long is_non_blocking = 0;
     ::ioctlsocket(socket, static_cast<long>(FIONBIO), &is_non_blocking);
 }
-
-[[nodiscard]] inline std::string resolver_message(int status) { return std::system_category().message(status); }
 
 [[nodiscard]] inline std::chrono::milliseconds receive_timeout(SOCKET socket) noexcept {
     DWORD timeout = 0;
@@ -171,40 +163,12 @@ struct finished_connect {
     return std::nullopt;
 }
 
-struct numeric_address {
-    std::string host;
-    int port = 0;
-
-    bool operator==(const numeric_address& other) const { return host == other.host && port == other.port; }
-};
-
-struct numeric_addresses {
-    std::vector<numeric_address> addresses;
-    std::string failure;  // Set if there are no addresses.
-};
-
-[[nodiscard]] inline numeric_address to_numeric(const addrinfo& entry) {
-    std::array<char, NI_MAXHOST> host{};
-    std::array<char, NI_MAXSERV> port{};
-    ::getnameinfo(entry.ai_addr, static_cast<socklen_t>(entry.ai_addrlen), host.data(), NI_MAXHOST, port.data(),
-                  NI_MAXSERV, NI_NUMERICHOST | NI_NUMERICSERV);
-    return {host.data(), std::stoi(port.data())};
-}
-
-/// Resolves a host name to its IP addresses, with IPv4 first as in hiredis.
-[[nodiscard]] inline numeric_addresses resolve_numeric(const std::string& host, int port) {
-    start_sockets();
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* first = nullptr;
-    const int status = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &first);
-    if (status != 0) return {{}, resolver_message(status)};
-    const std::shared_ptr<addrinfo> owner{first, ::freeaddrinfo};
-
-    numeric_addresses result;
+/// Returns the IP addresses that DNS resolution has found, with IPv4 first as in hiredis.
+[[nodiscard]] inline std::vector<numeric_address> ipv4_first(const lookup_result& found) {
+    std::vector<numeric_address> result;
     for (const int family : {AF_INET, AF_INET6}) {
-        for (const auto* entry = first; entry != nullptr; entry = entry->ai_next) {
-            if (entry->ai_family == family) result.addresses.push_back(to_numeric(*entry));
+        for (const auto& address : found.addresses) {
+            if (address.family == family) result.push_back(to_numeric(address));
         }
     }
     return result;

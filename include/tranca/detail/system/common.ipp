@@ -3,21 +3,13 @@
 #include <tranca/detail/system/native.hpp>
 
 #include <algorithm>
-#include <cstring>
-#include <memory>
 
+#include <tranca/detail/system/resolver.hpp>
 #include <tranca/detail/system/socket_options.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail::os {
 
 namespace {
-
-socket_address address_of(int family, const void* bytes, std::size_t size) noexcept {
-    socket_address address{.family = family, .size = size};
-    static_assert(sizeof(sockaddr_storage) <= sizeof address.bytes && sizeof(sockaddr_un) <= sizeof address.bytes);
-    std::memcpy(address.bytes.data(), bytes, size);
-    return address;
-}
 
 bool is_address_of(int family, const std::string& text) noexcept {
     start_sockets();
@@ -27,53 +19,19 @@ bool is_address_of(int family, const std::string& text) noexcept {
 
 }  // namespace
 
-std::size_t max_socket_path() noexcept { return sizeof(sockaddr_un::sun_path) - 1; }
-
 socket_address unix_address(const std::string& path) noexcept {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
-    path.copy(address.sun_path, max_socket_path());
-    return address_of(AF_UNIX, &address, sizeof address);
+    path.copy(address.sun_path, max_unix_socket_path);
+    static_assert(sizeof address <= sizeof(sockaddr_storage));
+    return {AF_UNIX, &address, sizeof address};
 }
 
 bool is_ipv4_address(const std::string& text) noexcept { return is_address_of(AF_INET, text); }
 bool is_ipv6_address(const std::string& text) noexcept { return is_address_of(AF_INET6, text); }
 
-lookup_result look_up(const std::string& host, std::uint16_t port) {
-    start_sockets();
-    addrinfo hints{};
-    hints.ai_family = AF_UNSPEC;
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* first = nullptr;
-    lookup_result result;
-    if (const int status = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &first); status != 0) {
-#ifdef _WIN32
-        result.failure = last_error();
-#else
-        if (status == EAI_SYSTEM) result.failure = last_error();
-        result.reason = ::gai_strerror(status);
-#endif
-        return result;
-    }
-    const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> list{first, &::freeaddrinfo};
-    for (const auto* entry = first; entry != nullptr; entry = entry->ai_next)
-        result.addresses.push_back(address_of(entry->ai_family, entry->ai_addr, entry->ai_addrlen));
-    return result;
-}
-
-std::pair<std::string, std::uint16_t> host_and_port(const socket_address& address) {
-    const auto* const source = static_cast<const sockaddr*>(static_cast<const void*>(address.bytes.data()));
-    constexpr socklen_t capacity = 128;
-    std::array<char, capacity> host{}, port{};
-    if (::getnameinfo(source, static_cast<socklen_t>(address.size), host.data(), capacity, port.data(), capacity,
-                      NI_NUMERICHOST | NI_NUMERICSERV) != 0)
-        return {};
-    return {host.data(), static_cast<std::uint16_t>(std::stoi(port.data()))};
-}
-
 std::error_code begin_connect(int descriptor, const socket_address& address) noexcept {
-    const auto* const target = static_cast<const sockaddr*>(static_cast<const void*>(address.bytes.data()));
-    if (::connect(native_socket(descriptor), target, static_cast<socklen_t>(address.size)) == 0) return {};
+    if (::connect(native_socket(descriptor), address.get(), static_cast<socklen_t>(address.size)) == 0) return {};
 #ifdef _WIN32
     const bool has_begun = would_block();
 #else

@@ -141,15 +141,8 @@ private:
 
 // Sockets.
 
-/// A sockaddr of any family.
-struct socket_address {
-    int family = 0;
-    std::size_t size = 0;
-    alignas(std::uint64_t) std::array<std::byte, 128> bytes{};
-};
+struct socket_address;  // See resolver.hpp.
 
-/// Returns the maximum length of a Unix socket path, in bytes.
-[[nodiscard]] std::size_t max_socket_path() noexcept;
 [[nodiscard]] socket_address unix_address(const std::string& path) noexcept;
 
 [[nodiscard]] bool is_ipv4_address(const std::string& text) noexcept;
@@ -157,19 +150,6 @@ struct socket_address {
 [[nodiscard]] inline bool is_ip_address(const std::string& text) noexcept {
     return is_ipv4_address(text) || is_ipv6_address(text);
 }
-
-/// Returns the numeric host and the port of an IPv4 or IPv6 socket address.
-[[nodiscard]] std::pair<std::string, std::uint16_t> host_and_port(const socket_address& address);
-
-/// The result of DNS resolution: addresses, a system error in `failure`, or a resolver error in `reason`.
-struct lookup_result {
-    std::vector<socket_address> addresses;
-    std::error_code failure;
-    const char* reason = "";
-};
-
-/// Resolves a host name. Blocks without a timeout.
-[[nodiscard]] lookup_result look_up(const std::string& host, std::uint16_t port);
 
 /// Creates a stream socket, or returns -1.
 [[nodiscard]] int open_socket(int family) noexcept;

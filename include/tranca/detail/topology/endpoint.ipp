@@ -5,6 +5,7 @@
 #include <tranca/detail/common/url.hpp>
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/system/resolver.hpp>
 #include <tranca/detail/system/system.hpp>
 
 namespace tranca::inline TRANCA_ABI {
@@ -122,7 +123,7 @@ void require_address(const std::string& host, std::uint16_t port) {
 void require_socket(const std::string& path) {
     if (path.empty()) reject_endpoint("a Unix socket needs a path");
     require_no_nul(path, "the path of the socket");
-    if (path.size() > detail::os::max_socket_path()) reject_endpoint("the path of the socket is too long");
+    if (path.size() > detail::os::max_unix_socket_path) reject_endpoint("the path of the socket is too long");
 }
 
 void require_tls(const tls_options& tls) {
@@ -208,7 +209,7 @@ std::string endpoint::printable() const {
     const bool has_password = !password.empty() || !password_file.empty();
     if (!user.empty() && has_password) text += detail::printable(user) + "@";
     if (kind == transport::unix_socket)
-        return text + detail::printable(path, 4 * detail::os::max_socket_path()) +
+        return text + detail::printable(path, 4 * detail::os::max_unix_socket_path) +
                (database == 0 ? "" : fmt::format("?db={}", database));
     const auto hosts = servers == deployment::single ? std::vector{address{host, port}} : seeds;
     for (const auto& each : hosts)
