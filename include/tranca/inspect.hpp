@@ -40,7 +40,7 @@ enum class lock_mode {
 /// Describes one holder of a lock or semaphore.
 struct lock_holder {
     /// The holder's label, which is `host:pid` in the basic tier. It is empty if the lock was taken by another
-    /// library, or by the basic tier before version 2.1.
+    /// library.
     std::string label{};
 
     /// The time until the lease expires unless it is renewed, or empty if the key has no TTL.

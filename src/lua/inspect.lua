@@ -17,13 +17,10 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
--- A sorted set may be application data, and too large to read. Plain IDs look like the permits of older basic clients,
--- so a large set is read only if its first member is an owner token with a suffix.
-local MAX_UNRECOGNIZED_SIZE = 1000
-local first = redis.call('ZRANGE', lock, '0', '0')[1] or ''
-local is_labeled = first:find('^' .. string.rep('%x', 32) .. '%p')
-if redis.call('ZCARD', lock) > MAX_UNRECOGNIZED_SIZE and not is_labeled then
-  return {key_type, waiters, {}, 0, false}
+-- Any other sorted set is not ours to interpret, and may be too large to read.
+local first = redis.call('ZRANGE', lock, '0', '0')[1]
+if first and not first:find('^' .. string.rep('%x', 32) .. '[|#@]') then
+  return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')
 return {key_type, waiters, members, server_time(), state ~= nil and redis.call('HGET', state, 'limit')}

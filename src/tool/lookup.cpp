@@ -106,76 +106,32 @@ void add_matches(const client& redis, const std::string& pattern, bool may_skip,
     }
 }
 
-// Reads a key that is only a guess, and so may be application data, too long, or out of this client's reach.
-lock_state try_inspect(const client& redis, const std::string& key,
-                       std::vector<std::string>* unreadable = nullptr) try {
+// Reads a key that may be application data, too long, or out of this client's reach. Returns nullopt if the key
+// exists but is not a lock. A key that cannot be read counts as missing, and is added to `unreadable`.
+std::optional<lock_state> try_inspect(const client& redis, const std::string& key,
+                                      std::vector<std::string>* unreadable = nullptr) try {
     return inspect(redis, key);
 } catch (const error& failure) {
     const auto reason = failure.reason();
+    if (reason == errc::wrong_type) return std::nullopt;
     const bool is_unreadable = reason == errc::no_permission || reason == errc::moved;
-    if (!is_unreadable && reason != errc::wrong_type && reason != errc::invalid_argument) throw;
+    if (!is_unreadable && reason != errc::invalid_argument) throw;
     if (is_unreadable && unreadable != nullptr) unreadable->push_back(escape(key));
-    return {.name = key};
+    return lock_state{.name = key};
 }
 
 // Ignores all errors, so that a job does not depend on Cluster nodes other than that of its own key.
-lock_state inspect_if_possible(const client& redis, const std::string& key) try {
-    return inspect(redis, key);
+bool is_atomic_semaphore(const client& redis, const std::string& key) try {
+    return inspect(redis, key).type == lock_state::kind::atomic_semaphore;
 } catch (const error&) {
-    return {.name = key};
+    return false;
 }
 
-// Turns NAME:owner and NAME:counter into NAME.
-std::string book_name(const std::string& key) {
-    return key.ends_with(":owner") || key.ends_with(":counter") ? key.substr(0, key.rfind(':')) : key;
-}
+// The counter of a book semaphore has no holders, but must not pass for a free lock.
+bool is_in_use(const lock_state& lock) { return lock.held() || is_book(lock); }
 
-bool has_counter(const client& redis, const std::string& key) {
-    return is_book(inspect_if_possible(redis, book_name(key) + ":counter"));
-}
-
-// An application's set of UUIDs looks like the permits of an older client, so it takes a label or a counter to be sure.
-bool is_certainly_book(const client& redis, const lock_state& lock) {
-    return is_book(lock) && (!lock.label().empty() || has_counter(redis, lock.name));
-}
-
-// A name stands for the first of these that is held: a key with one of the prefixes, a book semaphore, the name after
-// one of the prefixes, or any other key in one of tranca's formats.
-lock_state resolve_name(const client& redis, const report_options& options) {
-    const auto name = unescape(options.pattern);
-    const auto prefixes = prefixes_of(options);
-    const bool is_key = std::ranges::any_of(prefixes, [&](const auto& prefix) { return name.starts_with(prefix); });
-    std::vector<std::string> unreadable;
-    auto exact = is_key ? inspect(redis, name) : try_inspect(redis, name, &unreadable);
-    if (is_key && exact.held()) return exact;
-    // A key outside the prefixes may be application data, so it counts only if it has one of tranca's formats. Book
-    // semaphores have no prefix, so --prefix does not rule them out.
-    if (!is_book(exact) && (exact.label().empty() || !options.prefix.empty())) exact = {.name = name};
-
-    std::vector<lock_state> held;
-    std::optional<lock_state> counter;
-    for (const auto& prefix : prefixes) {
-        auto lock = is_optional(prefix, options) ? try_inspect(redis, prefix + name, &unreadable)
-                                                 : inspect(redis, prefix + name);
-        if (lock.held()) held.push_back(std::move(lock));
-        else if (is_book(lock)) counter = std::move(lock);
-    }
-    // A book semaphore has no other name to select it by, and its own helper lock must not hide it.
-    if (exact.held() && options.prefix.empty() && is_certainly_book(redis, exact)) {
-        for (const auto& lock : held)
-            print_message(escape(lock.name) + " is also held; use that key to select it");
-        return exact;
-    }
-    if (held.size() > 1)
-        throw error(errc::invalid_argument,
-                    "the name is ambiguous; use " + escape(held[0].name) + " or " + escape(held[1].name));
-    if (!held.empty()) return held.front();
-    if (exact.held() || is_book(exact)) return exact;
-    if (!is_key && options.prefix.empty() && !unreadable.empty())
-        print_message(
-            fmt::format("could not check for a basic semaphore: no access to {}", fmt::join(unreadable, " or ")));
-    return counter.value_or(exact);
-}
+// Outside the prefixes, a string without an owner token of ours is more likely to be application data than a lock.
+bool is_unrecognized(const lock_state& lock) { return lock.held() && lock.label().empty(); }
 
 }  // namespace
 
@@ -214,31 +170,58 @@ std::vector<lock_state> matching_locks(client& redis, const report_options& opti
     return sorted;
 }
 
-lock_state named_lock(const client& redis, const report_options& options) {
-    auto lock = resolve_name(redis, options);
-    if (is_book(lock) && book_name(lock.name) != lock.name)
-        if (auto entries = try_inspect(redis, book_name(lock.name)); is_book(entries)) return entries;
-    return lock;
+std::optional<lock_state> named_lock(const client& redis, const report_options& options) {
+    const auto name = unescape(options.pattern);
+    const auto prefixes = prefixes_of(options);
+    const bool is_key = std::ranges::any_of(prefixes, [&](const auto& prefix) { return name.starts_with(prefix); });
+    std::vector<std::string> unreadable;
+
+    std::optional<lock_state> exact = lock_state{.name = options.prefix + name};
+    if (is_key) {
+        exact = inspect(redis, name);
+        if (is_in_use(*exact)) return exact;
+    } else if (options.prefix.empty()) {
+        exact = try_inspect(redis, name, &unreadable);
+        if (exact && is_unrecognized(*exact)) exact.reset();
+    }
+
+    std::vector<lock_state> prefixed;
+    for (const auto& prefix : prefixes) {
+        auto lock = is_optional(prefix, options) ? try_inspect(redis, prefix + name, &unreadable)
+                                                 : inspect(redis, prefix + name);
+        if (lock && is_in_use(*lock)) prefixed.push_back(std::move(*lock));
+    }
+    // A book semaphore has no other name to select it by, and its own helper lock must not hide it.
+    if (exact && exact->held() && is_book(*exact)) {
+        for (const auto& lock : prefixed)
+            print_message(escape(lock.name) + " is also held; use that key to select it");
+        return exact;
+    }
+    if (prefixed.size() > 1)
+        throw error(errc::invalid_argument,
+                    "the name is ambiguous; use " + escape(prefixed[0].name) + " or " + escape(prefixed[1].name));
+    if (!prefixed.empty()) return prefixed.front();
+    if (exact && !is_in_use(*exact) && !is_key && !unreadable.empty())
+        print_message(
+            fmt::format("could not check for a basic semaphore: no access to {}", fmt::join(unreadable, " or ")));
+    return exact;
 }
 
 void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options) {
     const std::string advice = "`tranca run` cannot share its permits, so use another name";
     const auto lock = try_inspect(redis, key);
-    if (lock.type == lock_state::kind::atomic_semaphore)
+    if (!lock) throw error(errc::invalid_argument, escape(key) + " holds data that tranca does not recognize");
+    if (lock->type == lock_state::kind::atomic_semaphore)
         throw error(errc::invalid_argument, escape(key) + " is a basic::atomic_semaphore. " + advice);
-    if (is_book(lock)) throw book_semaphore_error(key, advice);
-    if (!lock.held() && has_counter(redis, key))
-        throw book_semaphore_error(
-            key, advice + ", or delete " + escape(book_name(key)) + ":counter if no program uses it anymore");
+    if (is_book(*lock)) throw book_semaphore_error(key, advice);
     if (options.limit == 0 || !options.prefix.empty()) return;
 
     // These keys are separate from the job's, but its user probably means to share them.
-    const auto alternative = advice + ", or pass --prefix " + semaphore_options{}.prefix + " for a separate semaphore";
     for (const auto& namesake : {options.name, detail::atomic_semaphore_prefix + options.name}) {
-        const auto other = inspect_if_possible(redis, namesake);
-        if (is_certainly_book(redis, other)) throw book_semaphore_error(namesake, alternative);
-        if (other.type == lock_state::kind::atomic_semaphore)
-            throw error(errc::invalid_argument, escape(namesake) + " is a basic::atomic_semaphore. " + alternative);
+        if (!is_atomic_semaphore(redis, namesake)) continue;
+        throw error(errc::invalid_argument,
+                    fmt::format("{} is a basic::atomic_semaphore. {}, or pass --prefix {} for a separate semaphore",
+                                escape(namesake), advice, semaphore_options{}.prefix));
     }
 }
 

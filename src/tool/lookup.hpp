@@ -2,6 +2,7 @@
 
 // Resolves a name or pattern from the command line to locks. Either may include the key prefix, as `list` prints it.
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,12 +27,14 @@ namespace tranca::tool {
 /// except that atomic semaphores which the ACL user cannot read only cause a warning.
 [[nodiscard]] std::vector<lock_state> matching_locks(client& redis, const report_options& options);
 
-/// Returns the state of the lock named by options.pattern, which may be free. Throws if the name is ambiguous, because
-/// locks with that name are held under several prefixes. Each key of a book semaphore resolves to its entries.
-[[nodiscard]] lock_state named_lock(const client& redis, const report_options& options);
+/// Returns the state of the lock named by options.pattern, which may be free. The name stands for the first of these that
+/// is in use: a key with one of the prefixes, a book semaphore, the name after one of the prefixes, or any other key in
+/// one of tranca's formats. If none is, but the key holds other data, the result is nullopt. Throws if the name is
+/// ambiguous, because locks with that name are held under several prefixes.
+[[nodiscard]] std::optional<lock_state> named_lock(const client& redis, const report_options& options);
 
-/// Throws if acquiring permits in `key` would damage a semaphore of the basic tier, or if the job names a book
-/// semaphore, whose limit it would silently bypass.
+/// Throws if acquiring permits in `key` would damage a semaphore of the basic tier or other data, or if the job names an
+/// atomic semaphore, whose limit it would silently bypass.
 void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options);
 
 /// Returns the error for a key of a book semaphore, which ends with `consequence`.

@@ -66,18 +66,10 @@ std::string format_age(std::chrono::system_clock::time_point since) {
     return seconds < 7'200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3'600) + " h";
 }
 
-// Before version 2.1, the owner tokens of the basic tier had no label.
-std::string holder_name(const lock_state& lock, const lock_holder& holder) {
-    if (!holder.label.empty()) return escape(holder.label);
-    const bool is_hex =
-        holder.token.size() == 32 && holder.token.find_first_not_of("0123456789abcdef") == std::string::npos;
-    return is_hex || is_book(lock) ? "owner token " + holder.token : "not a tranca lock";
-}
-
 // Returns a description such as "web-1:4711, requested 42 s ago, expires in 8.2 s, reader". The time of the grant
 // is not stored in Redis, so the description must not claim how long the lock has been held.
 std::string describe_holder(const lock_state& lock, const lock_holder& holder) {
-    auto text = holder_name(lock, holder);
+    auto text = holder.label.empty() ? "not a tranca lock" : escape(holder.label);
     if (holder.since) text += ", requested " + format_age(*holder.since) + " ago";
     if (holder.refreshed) text += ", refreshed " + format_age(*holder.refreshed) + " ago";
     if (!is_book(lock)) text += ", " + format_expiry(holder.remaining);
@@ -95,6 +87,10 @@ void print(const lock_state& lock) {
     if (is_book(lock))
         std::cout << (lock.held() ? "    (the limit and TTL are not stored, so these entries may have expired)\n"
                                   : "    (this key is the semaphore's counter, not a lock)\n");
+}
+
+std::string describe_unknown(const report_options& options) {
+    return escape(unescape(options.pattern)) + " holds data that tranca does not recognize, and no lock has that name";
 }
 
 void print_holders(const lock_state& lock, const std::vector<lock_holder>& holders) {
@@ -166,14 +162,31 @@ int list_locks(client& redis, const report_options& options) {
 
 int show_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
-    if (options.is_json) std::cout << format_json(as_json(lock)) << '\n';
-    else if (lock.held() || is_book(lock)) print(lock);
-    else std::cout << escape(lock.name) << " is free\n";
+    if (!lock && options.is_json) {
+        const json unknown{{"name", escape_unless_utf8(unescape(options.pattern))},
+                           {"kind", "unknown"},
+                           {"waiters", 0},
+                           {"holders", json::array()}};
+        std::cout << format_json(unknown) << '\n';
+    } else if (!lock) {
+        std::cout << describe_unknown(options) << '\n';
+    } else if (options.is_json) {
+        std::cout << format_json(as_json(*lock)) << '\n';
+    } else if (lock->held() || is_book(*lock)) {
+        print(*lock);
+    } else {
+        std::cout << escape(lock->name) << " is free\n";
+    }
     return success;
 }
 
 int break_lock(client& redis, const report_options& options) {
-    const auto lock = named_lock(redis, options);
+    const auto found = named_lock(redis, options);
+    if (!found) {
+        print_message(describe_unknown(options));
+        return found_problems;
+    }
+    const auto& lock = *found;
     if (is_book(lock))
         throw book_semaphore_error(
             lock.name, "Breaking it could admit too many holders, and the next acquire removes expired entries anyway");

@@ -61,10 +61,12 @@ TEST_F(ToolOnBasicTier, ShowsButNeverChangesABookSemaphore) {
              {"", "a"}, {"", "{b}"}, {"", "lock:c"}, {"", "semaphore:d"}, {"semaphore:", "e"}}) {
         const basic::guarded_semaphore calls{redis, prefix + name, 1, {.ttl = 1h}};
         auto held = calls.acquire();
+        EXPECT_THAT(output_of({"show", name}), HasSubstr(pid + ", refreshed"));
+        EXPECT_THAT(output_of({"show", name, "--json"}), AllOf(HasSubstr("refreshed"), Not(HasSubstr("expires"))));
         for (const auto& key : {name, name + ":owner", name + ":counter"}) {
-            EXPECT_THAT(output_of({"show", key}), HasSubstr(pid + ", refreshed"));
-            EXPECT_THAT(output_of({"show", key, "--json"}), AllOf(HasSubstr("refreshed"), Not(HasSubstr("expires"))));
+            EXPECT_THAT(output_of({"show", key}), HasSubstr("(book_semaphore)"));
             EXPECT_THAT(output_of({"break", "--yes", key}, 64), HasSubstr(explanation));
+            if (prefix.empty()) continue;  // Then `run` uses another key.
             EXPECT_THAT(output_of({"run", "--try", "-n1", key, "--", "true"}, 64), HasSubstr(explanation));
         }
         EXPECT_TRUE(held.extend());
@@ -79,8 +81,7 @@ TEST_F(ToolOnBasicTier, ProtectsTheCounterOfAnIdleSemaphore) {
     EXPECT_EQ(output_of({"show", "a"}), "a is free\n");
     EXPECT_THAT(output_of({"show", "a:counter"}), HasSubstr("not a lock"));
     output_of({"break", "--yes", "a:counter"}, 64);
-    for (const auto* const name : {"a", "a:owner", "a:counter"})
-        EXPECT_THAT(output_of({"run", "-n1", name, "--", "true"}, 64), HasSubstr(explanation));
+    EXPECT_THAT(output_of({"run", "-n1", "a:counter", "--", "true"}, 64), HasSubstr(explanation));
 }
 
 TEST_F(ToolOnBasicTier, HelperLockDoesNotHideItsSemaphore) {
@@ -89,13 +90,6 @@ TEST_F(ToolOnBasicTier, HelperLockDoesNotHideItsSemaphore) {
     EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr("a  (book_semaphore)"), HasSubstr("lock:a is also held")));
     output_of({"break", "--yes", "a"}, 64);
     output_of({"break", "--yes", "lock:a"});
-}
-
-TEST_F(ToolOnBasicTier, ShowsTheTokensOfOlderClients) {
-    for (const std::string owner : {"0123456789abcdef0123456789abcdef", "01234567-89ab-cdef-0123-456789abcdef"}) {
-        raw.checked_command({"ZADD", "}{", "1700000000.5", owner});
-        EXPECT_THAT(output_of({"show", "}{"}), HasSubstr("owner token " + owner + ", refreshed"));
-    }
 }
 
 TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
@@ -109,14 +103,22 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
     output_of({"break", "--yes", "message"}, 1);
 }
 
-TEST_F(ToolOnBasicTier, DoesNotMistakeASetOfIdsForASemaphore) {
-    raw.checked_command({"ZADD", "jobs", "1", "01234567-89ab-cdef-0123-456789abcdef"});
+// This may be a semaphore of the book's own code, or the application's data.
+TEST_F(ToolOnBasicTier, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
+    for (const auto* const key : {"jobs", "semaphore:calls"})
+        raw.checked_command({"ZADD", key, "1", "01234567-89ab-cdef-0123-456789abcdef"});
+    EXPECT_THAT(output_of({"show", "jobs"}), AllOf(HasSubstr("does not recognize"), Not(HasSubstr("free"))));
+    EXPECT_THAT(output_of({"show", "jobs", "--json"}), HasSubstr(R"("kind": "unknown")"));
+    output_of({"break", "--yes", "jobs"}, 1);
+    EXPECT_THAT(output_of({"show", "calls"}, 64), HasSubstr("is not a lock"));
+    output_of({"break", "--yes", "calls"}, 64);
+    output_of({"run", "-n1", "calls", "--", "true"}, 64);
+
     raw.set("lock:jobs", "theirs");
     output_of({"break", "--yes", "jobs"});
     output_of({"run", "-n1", "jobs", "--", "true"});
-    raw.checked_command(
-        {"EVAL", "for i = 1, 2000 do redis.call('ZADD', 'jobs', i, string.format('%032x', i)) end", "0"});
-    EXPECT_EQ(output_of({"show", "jobs"}), "jobs is free\n");
+    for (const auto* const key : {"jobs", "semaphore:calls"})
+        EXPECT_EQ(raw.checked_command({"ZCARD", key}), 1);
 }
 
 TEST_F(ToolOnBasicTier, RunRejectsTheNameOfAnAtomicSemaphore) {

@@ -22,7 +22,7 @@ redis.call('HSET', resource, 'fence', fence, 'value', value)
 return 1
 )lua"};
 
-constinit const script inspect{"1b30de07872737b2dacead1376bee3b8cd75c7ac",
+constinit const script inspect{"64800888647c0edcded37eae23ad9e1f34de6e23",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -36,11 +36,9 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
-local MAX_UNRECOGNIZED_SIZE = 1000
-local first = redis.call('ZRANGE', lock, '0', '0')[1] or ''
-local is_labeled = first:find('^' .. string.rep('%x', 32) .. '%p')
-if redis.call('ZCARD', lock) > MAX_UNRECOGNIZED_SIZE and not is_labeled then
-  return {key_type, waiters, {}, 0, false}
+local first = redis.call('ZRANGE', lock, '0', '0')[1]
+if first and not first:find('^' .. string.rep('%x', 32) .. '[|#@]') then
+  return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')
 return {key_type, waiters, members, server_time(), state ~= nil and redis.call('HGET', state, 'limit')}

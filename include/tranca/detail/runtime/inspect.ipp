@@ -30,13 +30,6 @@ std::string basic_label(std::string_view owner) {
     return colon != owner.npos && parse_integer<unsigned>(owner.substr(colon + 1)) ? std::string{owner} : "";
 }
 
-// Version 2.0 writes only the digits, and the code of "Redis in Action" writes a UUID.
-bool is_basic_token(std::string owner) {
-    if (!basic_label(owner).empty()) return true;
-    std::erase(owner, '-');
-    return is_hex_token(owner);
-}
-
 // The other keys of a book semaphore cannot confirm this, because they do not exist while it is idle.
 bool is_book_counter(std::string_view name, std::string_view value, std::int64_t time_left) {
     return name.ends_with(":counter") && time_left < 0 && parse_integer<std::int64_t>(value).has_value();
@@ -94,15 +87,15 @@ void read_basic_permits(const reply_view& received, lock_state& state) {
         const std::string entry{members[i].text()};
         std::string_view limit = entry;
         const std::string owner{take_item(limit, "/")};
-        if (!is_basic_token(owner)) continue;
         const auto score = parse_number(members[i + 1].text());
         lock_holder holder{.label = basic_label(owner), .token = entry, .entry = entry};
+        if (holder.label.empty()) continue;
         if (limit.empty()) {
             state.type = lock_state::kind::book_semaphore;
             if (!state.name.ends_with(":owner") && std::in_range<std::uint32_t>(score))
                 holder.refreshed = std::chrono::sys_seconds{std::chrono::seconds{score}};
         } else {
-            if (holder.label.empty() || score <= received[3].integer()) continue;
+            if (score <= received[3].integer()) continue;
             state.type = lock_state::kind::atomic_semaphore;
             state.limit = parse_integer<std::int64_t>(limit);
             holder.remaining = milliseconds{score - received[3].integer()};
@@ -111,7 +104,7 @@ void read_basic_permits(const reply_view& received, lock_state& state) {
     }
 }
 
-// Parses the reply of the inspect script. Returns nullopt if the key has a type that no lock uses.
+// Parses the reply of the inspect script. Returns nullopt if the key is in none of our formats.
 std::optional<lock_state> parse_lock_state(std::string_view name, const reply_view& received) {
     if (received.size() == 1) return std::nullopt;
     lock_state state{.name = std::string{name}, .waiters = received[1].integer()};
@@ -204,7 +197,7 @@ request release_for(const lock_state& lock, const lock_holder& holder, milliseco
 
 lock_state read_key(const shared_client& client, std::string_view key) {
     auto state = parse_lock_state(key, run_idempotent(client, query_for(tranca::key{std::string{key}}.bytes())));
-    if (!state) throw error(errc::wrong_type, "\"" + printable(key) + "\" is not a lock");
+    if (!state) throw error(errc::wrong_type, "\"" + printable(key) + "\" is not a lock that tranca recognizes");
     return std::move(*state);
 }
 
