@@ -7,13 +7,13 @@
 #include <tranca/detail/system/visibility.hpp>
 
 /// The major version, which changes when compatibility is broken.
-#define TRANCA_VERSION_MAJOR 2
+#define TRANCA_VERSION_MAJOR 3
 /// The minor version, which changes when features are added.
-#define TRANCA_VERSION_MINOR 1
+#define TRANCA_VERSION_MINOR 0
 /// The patch version, which changes for bug fixes.
 #define TRANCA_VERSION_PATCH 0
 
-/// The version as one number for preprocessor conditions. For example, version 2.1.3 is 20103.
+/// The version as one number for preprocessor conditions. For example, version 3.1.2 is 30102.
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
 /// The name of the inline namespace, which changes with the ABI so that two versions can share a program.
