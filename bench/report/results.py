@@ -104,5 +104,8 @@ def half_width(draw):
     return (samples[380] - samples[20]) / 2
 
 
-def machine(context):
-    return f"{context['num_cpus']} cores{' kept awake' if 'steady' in context else ''}, {context['server']}"
+def origin(context):
+    """Returns the version that a run measured, its date and its machine."""
+    version, date = context.get("tranca_version", "(unknown version)"), context["date"][:10]
+    cores = f"{context['num_cpus']} cores{' kept awake' if 'steady' in context else ''}"
+    return f"tranca {version}, measured on {date} with {cores} and {context['server']}"

@@ -17,6 +17,8 @@
 
 #include <fmt/format.h>
 
+#include <tranca/version.hpp>
+
 #include "support/relay.hpp"
 #include "support/servers.hpp"
 #include "support/suite.hpp"
@@ -151,6 +153,8 @@ int main(int argc, char** argv) try {
     stop_on_signals();
     raise_descriptor_limit();
     describe_server();
+    benchmark::AddCustomContext(
+        "tranca_version", fmt::format("{}.{}.{}", TRANCA_VERSION_MAJOR, TRANCA_VERSION_MINOR, TRANCA_VERSION_PATCH));
 
     const int status = run_benchmarks();
     remove_own_keys();
