@@ -12,7 +12,7 @@ constexpr std::chrono::microseconds section{10};
 const bool contended_mutex =
     // One client per thread simulates 16 processes.
     add_with_peers("contended_mutex", {.threads = 16, .clients = 16, .section = section},
-                   {raw_hiredis<wake_list_lock>(), tranca_mutex()}) &&
+                   {raw_hiredis<wake_list_lock>(), tranca_mutex()}, {tranca_px_lock()}) &&
     add_with_peers("contended_mutex_one_client", {.threads = 16, .section = section},
                    {raw_hiredis<wake_list_lock>(), tranca_mutex()}) &&
     add("contended_semaphore", {.threads = 16, .clients = 16, .limit = 5, .section = section},

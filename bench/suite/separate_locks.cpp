@@ -9,10 +9,10 @@ namespace {
 
 const bool separate_locks_512 =
     add_with_peers("separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600},
-                   {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)});
+                   {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)}, {tranca_px_lock()});
 
-const bool separate_locks_8 =
-    add_with_peers("separate_locks_8", {.threads = 8, .names = 8}, {raw_hiredis<set_nx_lock>(), tranca_mutex()});
+const bool separate_locks_8 = add_with_peers("separate_locks_8", {.threads = 8, .names = 8},
+                                             {raw_hiredis<set_nx_lock>(), tranca_mutex()}, {tranca_px_lock()});
 
 }  // namespace
 }  // namespace tranca::bench

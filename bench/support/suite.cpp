@@ -140,12 +140,11 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
     return true;
 }
 
-bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
+bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries,
+                    const std::vector<library>& only_with_peers) {
     add(name, spec, libraries);
+    if (!peers().empty()) add(name, spec, only_with_peers);
     const bool has_many_waits = spec.kind == pattern::hand_overs && spec.names > 1;
-    // A px_lock has no automatic renewal, and polling for 1,000 locks in turn would take too long.
-    const bool suits_px_lock = spec.kind != pattern::renewals && !has_many_waits;
-    if (suits_px_lock && !peers().empty()) add(name, spec, {tranca_px_lock()});
     for (auto& subject : peers()) {
         auto* const registered =
             add_workload(name + "/" + subject.name(), spec, std::bind_front(measure_peer, std::ref(subject), name));

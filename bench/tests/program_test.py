@@ -79,7 +79,7 @@ class WholeSuite(unittest.TestCase):
             self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
     def test_read_modify_write_takes_the_fewest_round_trips(self):
-        for library, round_trips in (BASELINE, 2), ("tranca", 3):
+        for library, round_trips in (BASELINE, 2), ("tranca_px_lock", 2), ("tranca", 3):
             self.assertEqual(round(self.results["read_modify_write_1"][library]["socket_reads"]), round_trips)
 
     def test_permits_are_held_for_5_ms(self):
@@ -97,7 +97,7 @@ class WholeSuite(unittest.TestCase):
         for label in "px_lock", "px_locks, 1 ms RTT", "1 thread, mutex", "512 threads, separate locks", "unfenced", "holding another":
             self.assertRegex(summary, label + r" +20,000 +10,000 +2.00x")
         self.assertRegex(summary, r"1 waiter each +50.0 us +100 us +2.00x +5.00 ms +10.00 ms +2.00x")
-        self.assertRegex(summary, r"16 clients, 1 ms RTT +raw hiredis +20,000 +10,000 +2.00x")
+        self.assertRegex(summary, r"16 clients, 1 ms RTT +20,000 +20,000 +10,000\n")
         self.assertRegex(summary, r"1,000 on a shared_mutex +2.0% +3.0 kB +50.0 us +1.25x +9.0 us")
         self.assertLessEqual(max(map(len, summary.splitlines())), 100)
 
@@ -228,6 +228,7 @@ class Peer(unittest.TestCase):
         results, _ = self.run_peer(self.HANDSHAKE + 4 * (self.RUN + "echo 0 0 0 0 30 10 20;"))
         self.assertEqual(results["hand_over"]["fake"]["p50_us"], 20)
         self.assertIn("tranca_px_lock", results["hand_over"])
+        self.assertNotIn("tranca_px_lock", results["uncontended_mutex"], "basic_px_lock already measures this")
 
     def test_lost_updates_are_reported(self):
         program = temporary_directory(self.addCleanup) / "fake"
