@@ -4,6 +4,7 @@ import json
 import math
 import random
 import statistics
+from pathlib import Path
 
 BASELINE = "raw_hiredis"
 MAX_SPREAD = 0.15  # A result with a wider interval is marked as unreliable.
@@ -56,6 +57,11 @@ def load(path):
         if (workload, library) not in failures:
             results.setdefault(workload, {})[library] = Metrics(runs)
     return document["context"], results, failures
+
+
+def report_path(results_path):
+    """Returns the file beside the results that holds their complete report."""
+    return Path(results_path).with_name(Path(results_path).stem + "-report.txt")
 
 
 def duration(microseconds):
