@@ -106,14 +106,20 @@ void add_matches(const client& redis, const std::string& pattern, bool may_skip,
     }
 }
 
-// Reads a key that may be application data, too long, or out of this client's reach. Returns nullopt if the key
-// exists but is not a lock. A key that cannot be read counts as missing, and is added to `unreadable`.
-std::optional<lock_state> try_inspect(const client& redis, const std::string& key,
-                                      std::vector<std::string>* unreadable = nullptr) try {
+// Returns nullopt if the key exists but is not a lock.
+std::optional<lock_state> inspect_if_lock(const client& redis, const std::string& key) try {
     return inspect(redis, key);
 } catch (const error& failure) {
+    if (failure.reason() != errc::wrong_type) throw;
+    return std::nullopt;
+}
+
+// Also accepts a key that is too long or out of this client's reach, which counts as missing.
+std::optional<lock_state> try_inspect(const client& redis, const std::string& key,
+                                      std::vector<std::string>* unreadable = nullptr) try {
+    return inspect_if_lock(redis, key);
+} catch (const error& failure) {
     const auto reason = failure.reason();
-    if (reason == errc::wrong_type) return std::nullopt;
     const bool is_unreadable = reason == errc::no_permission || reason == errc::moved;
     if (!is_unreadable && reason != errc::invalid_argument) throw;
     if (is_unreadable && unreadable != nullptr) unreadable->push_back(escape(key));
@@ -178,18 +184,20 @@ std::optional<lock_state> named_lock(const client& redis, const report_options& 
 
     std::optional<lock_state> exact = lock_state{.name = options.prefix + name};
     if (is_key) {
-        exact = inspect(redis, name);
-        if (is_in_use(*exact)) return exact;
+        exact = inspect_if_lock(redis, name);
+        if (!exact || is_in_use(*exact)) return exact;
     } else if (options.prefix.empty()) {
         exact = try_inspect(redis, name, &unreadable);
         if (exact && is_unrecognized(*exact)) exact.reset();
     }
 
     std::vector<lock_state> prefixed;
+    bool has_other_data = !exact;
     for (const auto& prefix : prefixes) {
         auto lock = is_optional(prefix, options) ? try_inspect(redis, prefix + name, &unreadable)
-                                                 : inspect(redis, prefix + name);
-        if (lock && is_in_use(*lock)) prefixed.push_back(std::move(*lock));
+                                                 : inspect_if_lock(redis, prefix + name);
+        if (!lock) has_other_data = true;
+        else if (is_in_use(*lock)) prefixed.push_back(std::move(*lock));
     }
     // A book semaphore has no other name to select it by, and its own helper lock must not hide it.
     if (exact && exact->held() && is_book(*exact)) {
@@ -201,7 +209,9 @@ std::optional<lock_state> named_lock(const client& redis, const report_options& 
         throw error(errc::invalid_argument,
                     "the name is ambiguous; use " + escape(prefixed[0].name) + " or " + escape(prefixed[1].name));
     if (!prefixed.empty()) return prefixed.front();
-    if (exact && !is_in_use(*exact) && !is_key && !unreadable.empty())
+    if (exact && is_in_use(*exact)) return exact;
+    if (has_other_data) return std::nullopt;
+    if (!is_key && !unreadable.empty())
         print_message(
             fmt::format("could not check for a basic semaphore: no access to {}", fmt::join(unreadable, " or ")));
     return exact;

@@ -90,7 +90,7 @@ void print(const lock_state& lock) {
 }
 
 std::string describe_unknown(const report_options& options) {
-    return escape(unescape(options.pattern)) + " holds data that tranca does not recognize, and no lock has that name";
+    return escape(unescape(options.pattern)) + " refers to data that tranca does not recognize";
 }
 
 void print_holders(const lock_state& lock, const std::vector<lock_holder>& holders) {

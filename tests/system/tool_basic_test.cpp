@@ -103,20 +103,27 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
     output_of({"break", "--yes", "message"}, 1);
 }
 
+TEST_F(ToolOnBasicTier, ShowsTheHoldersOfTheBooksCodeBesideOurs) {
+    const auto permit = basic::guarded_semaphore{redis, "a", 2}.acquire();
+    raw.checked_command({"ZADD", "a", "4000000000", "01234567-89ab-cdef-0123-456789abcdef"});
+    EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr(pid), HasSubstr("not a tranca lock, refreshed")));
+}
+
 // This may be a semaphore of the book's own code, or the application's data.
 TEST_F(ToolOnBasicTier, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
     for (const auto* const key : {"jobs", "semaphore:calls"})
         raw.checked_command({"ZADD", key, "1", "01234567-89ab-cdef-0123-456789abcdef"});
-    EXPECT_THAT(output_of({"show", "jobs"}), AllOf(HasSubstr("does not recognize"), Not(HasSubstr("free"))));
-    EXPECT_THAT(output_of({"show", "jobs", "--json"}), HasSubstr(R"("kind": "unknown")"));
-    output_of({"break", "--yes", "jobs"}, 1);
-    EXPECT_THAT(output_of({"show", "calls"}, 64), HasSubstr("is not a lock"));
-    output_of({"break", "--yes", "calls"}, 64);
+    for (const std::string name : {"jobs", "calls", "semaphore:calls"}) {
+        EXPECT_THAT(output_of({"show", name}), AllOf(HasSubstr("does not recognize"), Not(HasSubstr("free"))));
+        EXPECT_THAT(output_of({"show", name, "--json"}), HasSubstr(R"("kind": "unknown")"));
+        output_of({"break", "--yes", name}, 1);
+    }
     output_of({"run", "-n1", "calls", "--", "true"}, 64);
-
-    raw.set("lock:jobs", "theirs");
-    output_of({"break", "--yes", "jobs"});
     output_of({"run", "-n1", "jobs", "--", "true"});
+    for (const std::string name : {"jobs", "calls"}) {
+        raw.set("lock:" + name, "theirs");
+        output_of({"break", "--yes", name});
+    }
     for (const auto* const key : {"jobs", "semaphore:calls"})
         EXPECT_EQ(raw.checked_command({"ZCARD", key}), 1);
 }

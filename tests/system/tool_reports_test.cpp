@@ -87,7 +87,7 @@ TEST_F(Tool, DoesNotMistakeApplicationDataForALock) {
     EXPECT_EQ(run({"break", "--yes", "invoices"}), exited_with(1));
     EXPECT_EQ(raw.get("invoices"), "42");
     EXPECT_EQ(run({"show", "orders"}), exited_with(0));
-    EXPECT_THAT(output(), HasSubstr("orders holds data that tranca does not recognize"));
+    EXPECT_THAT(output(), HasSubstr("orders refers to data that tranca does not recognize"));
 }
 
 TEST_F(Tool, AuditsTheServer) {

@@ -89,7 +89,8 @@ void read_basic_permits(const reply_view& received, lock_state& state) {
         const std::string owner{take_item(limit, "/")};
         const auto score = parse_number(members[i + 1].text());
         lock_holder holder{.label = basic_label(owner), .token = entry, .entry = entry};
-        if (holder.label.empty()) continue;
+        // The book's own code writes UUIDs, which count only beside an owner token of ours.
+        if (holder.label.empty() && state.type != lock_state::kind::book_semaphore) continue;
         if (limit.empty()) {
             state.type = lock_state::kind::book_semaphore;
             if (!state.name.ends_with(":owner") && std::in_range<std::uint32_t>(score))
