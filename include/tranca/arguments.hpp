@@ -35,6 +35,13 @@ struct argument : std::string {
         assign(text);
     }
 
+    // For other string classes, such as std::pmr::string.
+    template <class String,
+              std::enable_if_t<std::is_class_v<String> && std::is_convertible_v<const String&, std::string_view> &&
+                                   !std::is_same_v<String, key>,
+                               short> = 0>
+    argument(const String& text) : argument(std::string_view{text}) {}
+
     // A bool or char could be meant as a number or as text, so neither is accepted.
     template <class Integer, std::enable_if_t<std::is_integral_v<Integer> && !std::is_same_v<Integer, bool> &&
                                                   !std::is_same_v<Integer, char>,

@@ -52,6 +52,10 @@ inline void expect_each_spelling_to_work(basic::connection& redis) {
     EXPECT_EQ(redis.command(appended).integer(), 14);
     EXPECT_EQ(redis.pipeline({{"INCR", "k"}}).at(0).integer(), 15);
     EXPECT_EQ(redis.transaction({{"INCR", "k"}})[0].integer(), 16);
+    struct string_class {
+        operator std::string_view() const { return "k"; }
+    };
+    EXPECT_EQ(redis.command({"INCR", string_class{}}).integer(), 17);
     const char* const unset = nullptr;
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({"GET", unset}); }));
     expect_each_list_spelling_to_work(basic::px_lock{redis, "thing"}.acquire());
