@@ -39,7 +39,8 @@ namespace basic {
 ///
 /// Each request takes a context, makes one round trip, and gives the context back. The next request may get another
 /// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on a context
-/// has a timeout, and none raises SIGPIPE.
+/// has a timeout, and none raises SIGPIPE. On macOS and FreeBSD, that does not cover what a context factory or a
+/// forwarding function writes itself, so ignore the signal if you use one there.
 ///
 /// Owned contexts are opened on demand, use TCP keepalive, and all lead to the same server. They are replaced after a
 /// failure, after fork(), or if the server has closed them.
