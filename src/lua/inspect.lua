@@ -18,8 +18,9 @@ if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
 -- Any other sorted set is not ours to interpret, and may be too large to read.
+local TOKEN = '^' .. string.rep('%x', 32)
 local first = redis.call('ZRANGE', lock, '0', '0')[1]
-if first and not first:find('^' .. string.rep('%x', 32) .. '[|#@]') then
+if first and not (first:find(TOKEN .. '[|#]') or first:find(TOKEN .. '@[^:]*:%d')) then
   return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')

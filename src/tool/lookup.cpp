@@ -219,7 +219,9 @@ std::optional<lock_state> named_lock(const client& redis, const report_options& 
 
 void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options) {
     const std::string advice = "`tranca run` cannot share its permits, so use another name";
-    const auto lock = try_inspect(redis, key);
+    std::vector<std::string> unreadable;
+    const auto lock = try_inspect(redis, key, &unreadable);
+    if (!unreadable.empty()) print_message("could not check whether " + escape(key) + " holds other data");
     if (!lock) throw error(errc::invalid_argument, escape(key) + " holds data that tranca does not recognize");
     if (lock->type == lock_state::kind::atomic_semaphore)
         throw error(errc::invalid_argument, escape(key) + " is a basic::atomic_semaphore. " + advice);

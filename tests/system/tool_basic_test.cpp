@@ -100,7 +100,10 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
     for (const auto* const name : {"a", "a:counter", "b:counter"})
         output_of({"break", "--yes", name});
     raw.set("message", "0123456789abcdef0123456789abcdef@example.com");
-    output_of({"break", "--yes", "message"}, 1);
+    raw.set("path", "uploads/2024/01/01/customer-data-export.csv");  // Its dash is where an owner token would end.
+    raw.checked_command({"ZADD", "users", "1", "0123456789abcdef0123456789abcdef@example.com"});
+    for (const auto* const name : {"message", "path", "users"})
+        EXPECT_THAT(output_of({"break", "--yes", name}, 1), HasSubstr("does not recognize"));
 }
 
 TEST_F(ToolOnBasicTier, ShowsTheHoldersOfTheBooksCodeBesideOurs) {
@@ -162,6 +165,11 @@ TEST_F(ToolOnBasicTier, WorksWithoutAccessToAtomicSemaphores) {
     output_of({"--url", user.url(), "show", "atomic-semaphore:b"}, 69);
     output_of({"--url", user.url(), "break", "--yes", "a"});
     EXPECT_EQ(output_of({"--url", user.url(), "run", "-n1", "c", "--", "true"}), "");
+}
+
+TEST_F(ToolOnBasicTier, RunWarnsIfItMayNotCheckItsKey) {
+    const auto user = user_with(server, {"~*", "+@all", "-type"});
+    EXPECT_THAT(output_of({"--url", user.url(), "run", "-n1", "a", "--", "true"}), HasSubstr("could not check"));
 }
 
 TEST_F(ToolOnBasicTier, WorksInACluster) {

@@ -22,7 +22,7 @@ redis.call('HSET', resource, 'fence', fence, 'value', value)
 return 1
 )lua"};
 
-constinit const script inspect{"64800888647c0edcded37eae23ad9e1f34de6e23",
+constinit const script inspect{"b69a2827218f9738d70ffddca527f08ed2407896",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -36,8 +36,9 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
+local TOKEN = '^' .. string.rep('%x', 32)
 local first = redis.call('ZRANGE', lock, '0', '0')[1]
-if first and not first:find('^' .. string.rep('%x', 32) .. '[|#@]') then
+if first and not (first:find(TOKEN .. '[|#]') or first:find(TOKEN .. '@[^:]*:%d')) then
   return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')

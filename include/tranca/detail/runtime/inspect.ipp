@@ -40,6 +40,7 @@ lock_holder parse_string_holder(std::string_view value, std::int64_t time_left) 
     lock_holder holder{.label = basic_label(value), .token = std::string{value}, .entry = std::string{value}};
     if (time_left >= 0) holder.remaining = milliseconds{time_left};
     if (value.size() <= token::size + 1 || value[token::size] != '-') return holder;
+    if (!is_hex_token(value.substr(0, token::size))) return holder;
     holder.label = label_in(value.substr(token::size + 1));
     holder.token.resize(token::size);
     holder.since = token::from_string(holder.token).created_at();
