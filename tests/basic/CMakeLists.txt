@@ -14,6 +14,8 @@ function(tranca_use_basic_plugin target)
   add_dependencies(${target} basic_plugin)
   target_compile_definitions(${target} PRIVATE TRANCA_TEST_PLUGIN="$<TARGET_FILE:basic_plugin>")
   target_link_libraries(${target} PRIVATE ${CMAKE_DL_LIBS})
+  # With libc++, an exception crosses a plugin's boundary only if the program exports its type.
+  set_target_properties(${target} PROPERTIES ENABLE_EXPORTS ON)
 endfunction()
 tranca_use_basic_plugin(basic_cxx17_test)
 
