@@ -167,6 +167,9 @@ class ErrorClassification : public redis_fixture, public ::testing::WithParamInt
 protected:
     void check(const auto& lock, const std::function<void(const operation&)>& run) {
         const auto& expected = GetParam();
+        const bool is_script = !expected.commands.empty() && expected.commands.front().front() == "EVAL";
+        if (is_script && expected.reason == errc::no_replicas && raw.info("redis_version").starts_with("6."))
+            GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
         lock.acquire().release();
         const auto cause = expected.cause(server, proxy);
         std::this_thread::sleep_for(200ms);  // The client tier checks only an idle connection for a close.
