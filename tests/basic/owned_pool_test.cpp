@@ -105,6 +105,25 @@ TEST_F(OwnedPool, ServesWaitingThreadsInOrder) {
     EXPECT_EQ(order, "012345again");
 }
 
+// In the previous test, the scheduler decides whether the second request of a thread gets the chance to overtake.
+TEST(FifoCondition, KeepsANewcomerBehindAWaiterThatHasNotWokenUpYet) {
+    std::mutex guarding;
+    detail::fifo_condition condition;
+    std::atomic<bool> is_waiting{false};
+    bool is_ready = false;
+    const std::jthread first{[&] {
+        std::unique_lock own{guarding};
+        is_waiting = true;
+        condition.wait(own, 1h, false, [&] { return is_ready; });
+    }};
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return is_waiting.load(); }));
+
+    std::unique_lock own{guarding};
+    is_ready = true;
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { condition.wait(own, 0ms, false, [&] { return is_ready; }); }));
+    condition.notify();
+}
+
 TEST_F(OwnedPool, NeverCallsItsFactoryConcurrently) {
     std::atomic<int> active{0};
     const auto factory = [&] {
