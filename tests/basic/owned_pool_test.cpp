@@ -70,6 +70,23 @@ TEST_F(OwnedPool, WaitsForAnOpenContextIfTheServerIsFull) {
     EXPECT_EQ(proxy.connections_open(), 8U);
 }
 
+TEST_F(OwnedPool, GrowsRightAfterAStall) {
+    basic::connection shared{with_limit(8, 2s)};
+    shared.connect();
+    auto silence = frozen(server);
+    auto opening = std::async(std::launch::async, [&] {
+        std::this_thread::sleep_for(500ms);
+        shared.connect();  // The handshake of this second context times out after the first one has failed.
+    });
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return shared.command({"GET", "a"}); }));
+    std::this_thread::sleep_for(1s);
+    silence.end();
+    opening.get();
+
+    run_concurrently(shared, 8);
+    EXPECT_EQ(proxy.connections_open(), 8U);
+}
+
 TEST_F(OwnedPool, TimesOutWithoutDoubtIfNoContextBecomesFree) {
     basic::connection single{with_limit(1, 1s)};
     proxy.delay_replies(700ms, "INCR");

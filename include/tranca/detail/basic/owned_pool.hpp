@@ -139,6 +139,8 @@ private:
                 pool.has_failed = true;
                 throw;
             }
+            const bool is_outage = use.generation != pool.generation;  // An open context has failed as well.
+            if (is_outage) return;
             const auto time_lost = clock::now() - start;  // A proxy at its limit may leave a connection hanging.
             pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
             return;
