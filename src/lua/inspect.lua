@@ -19,8 +19,14 @@ if key_type == 'string' then
 end
 -- Any other sorted set is not ours to interpret, and may be too large to read.
 local TOKEN = '^' .. string.rep('%x', 32)
+local function is_permit(member)
+  return member:find(TOKEN .. '|%d+[pn]?|')
+    or member:find(TOKEN .. '|[rw]|')
+    or member:find(TOKEN .. '#%d+$')
+    or member:find(TOKEN .. '@[^:]*:%d')
+end
 local first = redis.call('ZRANGE', lock, '0', '0')[1]
-if first and not (first:find(TOKEN .. '[|#]') or first:find(TOKEN .. '@[^:]*:%d')) then
+if first and not is_permit(first) then
   return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')

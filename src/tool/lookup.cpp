@@ -137,7 +137,13 @@ bool is_atomic_semaphore(const client& redis, const std::string& key) try {
 bool is_in_use(const lock_state& lock) { return lock.held() || is_book(lock); }
 
 // Outside the prefixes, a string without an owner token of ours is more likely to be application data than a lock.
-bool is_unrecognized(const lock_state& lock) { return lock.held() && lock.label().empty(); }
+// So is one that looks like a mutex, as any "<MD5>-<suffix>" does, but has no TTL.
+bool is_unrecognized(const lock_state& lock) {
+    if (!lock.held()) return false;
+    const auto& holder = lock.holders.front();
+    const bool has_client_tier_token = holder.since.has_value();
+    return holder.label.empty() || (has_client_tier_token && !holder.remaining);
+}
 
 }  // namespace
 

@@ -102,8 +102,11 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
     raw.set("message", "0123456789abcdef0123456789abcdef@example.com");
     raw.set("path", "uploads/2024/01/01/customer-data-export.csv");  // Its dash is where an owner token would end.
     raw.checked_command({"ZADD", "users", "1", "0123456789abcdef0123456789abcdef@example.com"});
-    for (const auto* const name : {"message", "path", "users"})
-        EXPECT_THAT(output_of({"break", "--yes", name}, 1), HasSubstr("does not recognize"));
+    raw.set("etag", "0123456789abcdef0123456789abcdef-12");
+    raw.checked_command({"ZADD", "sessions", "1", "0123456789abcdef0123456789abcdef|alice"});
+    raw.checked_command({"ZADD", "anchors", "1", "0123456789abcdef0123456789abcdef#top"});
+    for (const auto* const name : {"message", "path", "users", "etag", "sessions", "anchors"})
+        EXPECT_THAT(output_of({"break", "--yes", name}, 1), HasSubstr("does not recognize")) << name;
 }
 
 TEST_F(ToolOnBasicTier, ShowsTheHoldersOfTheBooksCodeBesideOurs) {

@@ -22,7 +22,7 @@ redis.call('HSET', resource, 'fence', fence, 'value', value)
 return 1
 )lua"};
 
-constinit const script inspect{"b69a2827218f9738d70ffddca527f08ed2407896",
+constinit const script inspect{"130419e21eb1664338f311ff70ff881c164b3123",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -37,8 +37,14 @@ if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
 local TOKEN = '^' .. string.rep('%x', 32)
+local function is_permit(member)
+  return member:find(TOKEN .. '|%d+[pn]?|')
+    or member:find(TOKEN .. '|[rw]|')
+    or member:find(TOKEN .. '#%d+$')
+    or member:find(TOKEN .. '@[^:]*:%d')
+end
 local first = redis.call('ZRANGE', lock, '0', '0')[1]
-if first and not (first:find(TOKEN .. '[|#]') or first:find(TOKEN .. '@[^:]*:%d')) then
+if first and not is_permit(first) then
   return {key_type}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')
