@@ -22,10 +22,10 @@ void take_over(redis_server& successor, redis_server& master, const std::vector<
     wait_or_throw(60s, "the master was not demoted", [&] { return master.raw().info("role") == "slave"; });
 
     // A master that still attributes the slots to the old node would declare the Cluster down once that is killed.
-    const auto successor_id = successor.checked_command({"CLUSTER", "MYID"}).text;
+    const auto is_at_successor = [&](const auto& range) { return range[2][1].integer == successor.port(); };
     for (auto* const voter : voters)
         wait_or_throw(60s, "a master has not learned of the failover", [&] {
-            return voter->command({"CLUSTER", "REPLICAS", successor_id}).size() == 2;
+            return std::ranges::any_of(voter->command({"CLUSTER", "SLOTS"}).items, is_at_successor);
         });
 }
 
