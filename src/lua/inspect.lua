@@ -17,7 +17,7 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
--- Any other sorted set is not ours to interpret, and may be too large to read.
+-- The member formats of a semaphore, a shared_mutex, an additional permit, and the basic tier.
 local TOKEN = '^' .. string.rep('%x', 32)
 local function is_permit(member)
   return member:find(TOKEN .. '|%d+[pn]?|')
@@ -25,6 +25,7 @@ local function is_permit(member)
     or member:find(TOKEN .. '#%d+$')
     or member:find(TOKEN .. '@[^:]*:%d')
 end
+-- Any other sorted set is not ours to interpret, and may be too large to read.
 local first = redis.call('ZRANGE', lock, '0', '0')[1]
 if first and not is_permit(first) then
   return {key_type}
