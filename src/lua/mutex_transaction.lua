@@ -22,9 +22,12 @@ while at <= #ARGV do
   local reply = redis.pcall(unpack(ARGV, at + 1, last))
   replies[#replies + 1] = reply
   if type(reply) == 'table' and reply.err then
-    -- The client replaces its connection only if READONLY is the whole reply.
-    local read_only = #replies == 1 and string.match(reply.err, "READONLY You can't.*")
-    return read_only and redis.error_reply(read_only) or {replies}
+    -- The client replaces its connection only if READONLY is the whole reply. Redis 6.2 puts a line number before it.
+    local message = string.gsub(reply.err, '^@user_script: %d+: %-', '')
+    if #replies == 1 and string.find(message, '^READONLY ') then
+      return redis.error_reply(message)
+    end
+    return {replies}
   end
   at = last + 1
 end

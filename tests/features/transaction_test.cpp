@@ -172,6 +172,15 @@ TYPED_TEST(GuardTransaction, ReconnectsAfterReadOnly) {
     EXPECT_GT(this->proxy.connections_seen(), connections);
 }
 
+TYPED_TEST(GuardTransaction, DoesNotMistakeAQuotedKeyForReadOnly) {
+    const auto connections = this->proxy.connections_seen();
+    const arguments failing{"XCLAIM", "READONLY You can't", "group", "consumer", 0, "1-1"};
+    EXPECT_TRUE(fails_with(errc::server, "index 0 (XCLAIM)", [&] { return this->commit({failing}); }));
+    EXPECT_TRUE(fails_with(errc::server, "index 1 (XCLAIM)", [&] { return this->commit({{"INCR", "a"}, failing}); }));
+    EXPECT_EQ(this->raw.get("a"), "1");
+    EXPECT_EQ(this->proxy.connections_seen(), connections);
+}
+
 TYPED_TEST(GuardTransaction, RepeatsAReleaseThatTheServerRejects) {
     auto rejecting_writes = disk_error(this->server);
     EXPECT_FALSE(error_of([&] { return this->commit({{"PUBLISH", "a", "x"}, {"INCR", "a"}}); }).temporary());

@@ -10,6 +10,7 @@ namespace tranca::testing {
 
 inline constexpr const char* contract_password = "s3cret";
 inline constexpr const char* contract_database = "3";
+inline constexpr int contract_pool_size = 8;
 
 struct connection_kind {
     const char* name;

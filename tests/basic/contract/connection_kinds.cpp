@@ -7,7 +7,7 @@ namespace {
 static_assert(__cplusplus == 201703L, "this suite shows that the basic tier works as C++17");
 
 std::shared_ptr<context_pool> filled_pool(const address& server, milliseconds timeout) {
-    return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, 8);
+    return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, contract_pool_size);
 }
 
 std::shared_ptr<basic::connection> owned(const address& server, milliseconds timeout) {

@@ -136,6 +136,8 @@ TEST_P(Outage, EndsAWaitIfItIsPermanent) {
 }
 
 TEST_P(Outage, CausesNoStormOfConnections) {
+    // The application's pool may try to replace each of its contexts, and one of them twice.
+    const std::size_t bound = kind.name == "pool"sv ? contract_pool_size + 1 : 4;
     const auto connections_for_an_attempt = [&] {
         const auto before = proxy.connections_seen();
         EXPECT_TRUE(error_of([&] { return lock.try_acquire(); }).temporary());
@@ -143,12 +145,12 @@ TEST_P(Outage, CausesNoStormOfConnections) {
     };
     {
         const auto replica = demoted(server);
-        EXPECT_LE(connections_for_an_attempt(), 4U);
-        EXPECT_LE(connections_for_an_attempt(), 4U);
+        EXPECT_LE(connections_for_an_attempt(), bound);
+        EXPECT_LE(connections_for_an_attempt(), bound);
     }
     server.sigkill();  // The proxy still accepts connections, and then closes them.
-    EXPECT_LE(connections_for_an_attempt(), 4U);
-    EXPECT_LE(connections_for_an_attempt(), 4U);
+    EXPECT_LE(connections_for_an_attempt(), bound);
+    EXPECT_LE(connections_for_an_attempt(), bound);
 }
 
 // A new connection waits for AUTH, so only the socket of the acquire can take its cleanup to the server.
@@ -163,13 +165,13 @@ TEST_P(OutageOfContexts, OrphansNoPermitEvenWithoutAnotherOperation) {
     EXPECT_FALSE(is_locked(permits));
 }
 
-TEST_P(OutageWithReconnect, RepeatsACommitThatHasOnlyReadOnAReplica) {
+TEST_P(OutageWithReconnect, RepeatsACommitWhoseFirstCommandAReplicaHasRejected) {
     redis_server promoted{{{}, contract_password}};
     auto held = lock.acquire();
     inspect(promoted, {"SET", lock.main_key(), held.owner_token()});
     const auto replica = demoted(server);
     proxy.redirect(promoted.tcp());
-    EXPECT_EQ(held.commit({{"GET", "a"}, {"INCR", "a"}})[1].integer(), 1);
+    EXPECT_EQ(held.commit({{"INCR", "a"}, {"INCR", "a"}})[1].integer(), 2);
 }
 
 TEST_P(Outage, NeverRepeatsACommitThatHasPublished) {

@@ -120,6 +120,14 @@ TEST_P(Requests, AreNeverResent) {
     EXPECT_EQ(inspect({"GET", "a"}), "1");
 }
 
+TEST_P(Requests, AreNotRepeatedIfAnErrorQuotesThatOfAReplica) {
+    const command_list writes{{"INCR", "a"}, {"XCLAIM", "READONLY You can't", "group", "consumer", 0, "1-1"}};
+    EXPECT_TRUE(error_of([&] { return lock.acquire().commit(writes); }).in_doubt());
+    EXPECT_EQ(inspect({"GET", "a"}), "1");
+    EXPECT_TRUE(error_of([&] { return redis.transaction(writes); }).in_doubt());
+    EXPECT_EQ(inspect({"GET", "a"}), "2");
+}
+
 TEST_P(Requests, NeverReceiveTheLateReplyToAnEarlierOne) {
     inspect({"SET", lock.main_key(), "another program"});
     EXPECT_TRUE(lock.try_acquire().empty());

@@ -94,21 +94,21 @@ private:
 };
 
 /// Defines the Lua function that runs the commands from ARGV[at] on. It stops at the first error, which becomes the
-/// last of the replies, and also returns whether all commands have succeeded. A READONLY replaces the replies,
-/// so that the client reconnects, unless something has been published, which is all that a replica lets a script do.
-/// src/lua/mutex_transaction.lua has the same loop.
+/// last of the replies, and also returns whether all commands have succeeded. If a replica rejects the first command,
+/// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number before
+/// that code. src/lua/mutex_transaction.lua has the same loop.
 inline constexpr std::string_view run_commands_function = R"lua(
 local function run_commands(at)
-  local replies, has_published = {}, false
+  local replies = {}
   while at <= #ARGV do
     local last = at + ARGV[at]
     local reply = redis.pcall(unpack(ARGV, at + 1, last))
     replies[#replies + 1] = reply
     if type(reply) == 'table' and reply.err then
-      local read_only = not has_published and string.match(reply.err, "READONLY You can't.*")
-      return read_only and {err = read_only} or replies, false
+      local message = string.gsub(reply.err, '^@user_script: %d+: %-', '')
+      if #replies == 1 and string.find(message, '^READONLY ') then return {err = message}, false end
+      return replies, false
     end
-    has_published = has_published or string.find(string.upper(ARGV[at + 1]), 'PUBLISH')
     at = last + 1
   end
   return replies, true

@@ -439,7 +439,7 @@ end
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script mutex_transaction{"580501cbdc928db4d8a240eca980d4e6da89847e",
+constinit const script mutex_transaction{"1d4389c12e65102d27de555f57a2512226d4a210",
 R"lua(local must_release, lock_count = ARGV[1] == 'release', tonumber(ARGV[2])
 for i = 1, lock_count do
   if redis.pcall('GET', KEYS[i]) ~= ARGV[2 + i] then
@@ -453,8 +453,11 @@ while at <= #ARGV do
   local reply = redis.pcall(unpack(ARGV, at + 1, last))
   replies[#replies + 1] = reply
   if type(reply) == 'table' and reply.err then
-    local read_only = #replies == 1 and string.match(reply.err, "READONLY You can't.*")
-    return read_only and redis.error_reply(read_only) or {replies}
+    local message = string.gsub(reply.err, '^@user_script: %d+: %-', '')
+    if #replies == 1 and string.find(message, '^READONLY ') then
+      return redis.error_reply(message)
+    end
+    return {replies}
   end
   at = last + 1
 end
