@@ -35,11 +35,10 @@ TEST(RecoveryPolicy, SpendsOnlyOneTimeoutOnAKnownOutage) {
     EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::give_up);
 }
 
-TEST(RecoveryPolicy, LeavesAReplicaToWhichATimeoutHasLed) {
+TEST(RecoveryPolicy, RetriesOnlyOnceEvenIfTheFailuresDiffer) {
     recovery_policy policy{operation::repeatable, true, false};
     EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::repeat);
-    EXPECT_EQ(policy.on_failure(unsent(errc::read_only), 0s), next_step::reconnect);
-    EXPECT_EQ(policy.on_failure(unsent(errc::timeout), 0s), next_step::give_up);
+    EXPECT_EQ(policy.on_failure(unsent(errc::read_only), 0s), next_step::give_up);
 }
 
 TEST(RecoveryPolicy, RepeatsACommitOnlyIfItHasNotRun) {

@@ -123,12 +123,22 @@ TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
     EXPECT_EQ(redis.command({"GET", "a"}).text(), "8");
 }
 
-TEST_F(ConnectionAddresses, AreTriedInTurnAfterFailuresOfABasicConnection) {
-    const fake_server hung{never_replying()}, replica{always_error("READONLY You can't write against a replica.")};
-    resolve_names_to({hung.where().port, replica.where().port, server.port()});
-    basic::connection redis{{.host = "third-works.example", .command_timeout = 500ms}};
-    EXPECT_TRUE(fails_with(errc::timeout, [&] { return redis.command({"INCR", "a"}); }));
+TEST_F(ConnectionAddresses, AreNotLeftByABasicConnectionAfterATimeout) {
+    resolve_names_to({server.port(), empty_server(1).port()});
+    raw.set("lock:a", "another program");
+    basic::connection redis{{.host = "two-servers.example", .command_timeout = 500ms}};
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return redis.command({"BLPOP", "jobs", 0}); }));
+    EXPECT_TRUE(basic::px_lock(redis, "a").try_acquire().empty());
+}
+
+TEST_F(ConnectionAddresses, AreTriedFromTheFirstAgainAfterABasicConnectionHasMetAReplica) {
+    const fake_server replica{always_error("READONLY You can't write against a replica.")};
+    tcp_proxy master{server.tcp()};
+    resolve_names_to({master.where().port, replica.where().port});
+    basic::connection redis{"master-first.example", 6379};
+    master.refuse_connections();
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return redis.command({"INCR", "a"}); }));
+    master.accept_connections();
     EXPECT_EQ(redis.command({"INCR", "a"}).integer(), 1);
 }
 
@@ -166,9 +176,10 @@ TEST_F(ConnectionAddresses, ThatRejectTheLoginAreNotUsedAfterAStall) {
     std::this_thread::sleep_for(500ms);
     try_both(has_succeeded);
 
+    // A basic connection would move to the second address now, because it requires all to lead to the same server.
     auto outage = unreachable(server);
     for (int round = 0; round < 4; ++round)
-        try_both([](const std::optional<error>& failure) { EXPECT_TRUE(failure && failure->temporary()); });
+        EXPECT_TRUE(error_of([&] { return mutex(redis, "a").try_acquire(); }).temporary());
     outage.end();
     std::this_thread::sleep_for(500ms);
     try_both(has_succeeded);

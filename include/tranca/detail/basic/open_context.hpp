@@ -87,8 +87,8 @@ template <class Connect>
     return context;
 }
 
-/// Returns the addresses to try. A host name may lead to several servers, so the previous address is left only after a
-/// failure, or if the name no longer has it.
+/// Returns the addresses to try, in the order of the resolver. Unless a failure has come in between, the previous address
+/// goes first, so that an idle timeout does not move the connection.
 [[nodiscard]] inline std::vector<os::numeric_address> addresses_for(const basic::connection_options& options,
                                                                     purpose why, const os::numeric_address& previous) {
     if (!options.unix_socket.empty()) return {};
@@ -97,8 +97,7 @@ template <class Connect>
     auto addresses = os::ipv4_first(answer);
     if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + answer.reason);
     const auto found = std::find(addresses.begin(), addresses.end(), previous);
-    if (found != addresses.end())
-        std::rotate(addresses.begin(), why == purpose::replacement ? found + 1 : found, addresses.end());
+    if (found != addresses.end() && why == purpose::first) std::rotate(addresses.begin(), found, addresses.end());
     return addresses;
 }
 
@@ -121,21 +120,9 @@ template <class Connect>
 /// Opens a context as `options` describe. `address` is that of the previous one, and is updated.
 [[nodiscard]] inline context_loan open_context(const basic::connection_options& options, purpose why,
                                                os::numeric_address& address) {
-    const auto previous = address;
-    auto addresses = addresses_for(options, why, previous);
-    for (;;) {
-        auto context = connect_to(options, addresses, address);
-        const bool is_optional_move = addresses.size() > 1 && !previous.host.empty() && !(address == previous);
-        try {
-            handshake(*context, options, why == purpose::addition || is_optional_move);
-            return {std::move(context), options.command_timeout};
-        } catch (const error& failure) {
-            // Another address that rejects the login must not turn a brief fault into a permanent error.
-            if (!is_optional_move || failure.temporary()) throw;
-            addresses.erase(std::find(addresses.begin(), addresses.end(), address));
-            address = previous;
-        }
-    }
+    auto context = connect_to(options, addresses_for(options, why, address), address);
+    handshake(*context, options, why == purpose::addition);
+    return {std::move(context), options.command_timeout};
 }
 
 /// Opens a context with the application's factory, and gives it the default timeout unless it has one.

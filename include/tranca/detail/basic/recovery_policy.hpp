@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/common/error_reply.hpp>
@@ -43,10 +42,9 @@ public:
         if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
         if (kind_ == operation::application_command) return step::give_up;
 
-        // A replica has a retry of its own, because another failure may have led to it.
+        if (has_retried_) return step::give_up;
+        has_retried_ = true;
         const bool is_replica = reason == errc::read_only || reason == errc::master_down;
-        const bool is_second_failure = std::exchange(is_replica ? has_met_replica_ : has_retried_, true);
-        if (is_second_failure) return step::give_up;
         if (is_replica || reason == errc::connection_lost) return step::reconnect;
         const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
         return may_have_been_dropped_silently ? step::repeat : step::give_up;
@@ -65,7 +63,6 @@ private:
     operation kind_;
     bool can_reconnect_;
     bool has_timed_out_;
-    bool has_met_replica_ = false;
     bool has_retried_ = false;
     effect outcome_ = effect::none;
 };
