@@ -131,13 +131,13 @@ TEST(FifoCondition, KeepsANewcomerBehindAWaiterThatHasNotWokenUpYet) {
     const std::jthread first{[&] {
         std::unique_lock own{guarding};
         is_waiting = true;
-        condition.wait(own, 1h, false, [&] { return is_ready; });
+        condition.wait(own, 1h, [&] { return is_ready; });
     }};
     EXPECT_TRUE(eventually(generous_timeout, [&] { return is_waiting.load(); }));
 
     std::unique_lock own{guarding};
     is_ready = true;
-    EXPECT_TRUE(fails_with(errc::timeout, [&] { condition.wait(own, 0ms, false, [&] { return is_ready; }); }));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { condition.wait(own, 0ms, [&] { return is_ready; }); }));
     condition.notify();
 }
 

@@ -45,17 +45,14 @@ public:
 class fifo_condition {
 public:
     /// Waits until this caller is the first in line and `is_ready` returns true, or throws errc::timeout.
-    ///
-    /// @param has_other_fibers Whether this thread has another request in progress, which blocking it would stall.
     template <class Predicate>
-    void wait(std::unique_lock<std::mutex>& lock, milliseconds timeout, bool has_other_fibers, Predicate is_ready) {
+    void wait(std::unique_lock<std::mutex>& lock, milliseconds timeout, Predicate is_ready) {
         if (line_.empty() && is_ready()) return;
         const auto deadline = deadline_after(timeout);
         place own{*this};
         while (line_.front() != &own || !is_ready()) {
             if (clock::now() >= deadline) throw error(errc::timeout, "waiting for a free connection");
-            if (has_other_fibers) yield_to_fibers(lock);
-            else own.turn.wait_until(lock, deadline);
+            own.turn.wait_until(lock, deadline);
         }
     }
 
@@ -74,13 +71,6 @@ private:
         fifo_condition& owner;
         std::condition_variable turn;
     };
-
-    // Fiber libraries that run blocking code switch in poll(), but not in a condition variable.
-    static void yield_to_fibers(std::unique_lock<std::mutex>& lock) {
-        lock.unlock();
-        static_cast<void>(os::wait_until_readable(os::no_socket, milliseconds{1}));
-        lock.lock();
-    }
 
     std::list<place*> line_;
 };

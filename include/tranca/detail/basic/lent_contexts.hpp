@@ -73,7 +73,7 @@ private:
     static void wait_for_turn(state& shared, std::unique_lock<std::mutex>& lock) {
         if (shared.user == std::this_thread::get_id())
             throw error(errc::invalid_argument, "this thread is already in a request on the borrowed redisContext");
-        shared.available.wait(lock, lent_context_timeout, false, [&] { return shared.user == std::thread::id{}; });
+        shared.available.wait(lock, lent_context_timeout, [&] { return shared.user == std::thread::id{}; });
     }
 
     process_local<state> state_;

@@ -1,15 +1,12 @@
 #pragma once
 
-#include <algorithm>
 #include <cassert>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
-#include <vector>
 
 #include <tranca/detail/basic/context_source.hpp>
 #include <tranca/detail/basic/open_context.hpp>
@@ -58,7 +55,6 @@ private:
     struct state {
         std::mutex mutex;
         fifo_condition available;
-        std::vector<std::thread::id> threads;  // One entry for each request in progress.
         std::optional<milliseconds> timeout;
         int in_use = 0;  // The contexts on loan, of any generation.
 
@@ -74,19 +70,14 @@ private:
 
     // One use of the pool, from the start of the wait until the context is given back.
     struct request {
-        explicit request(state& current) : pool(current) {
-            const std::lock_guard lock{pool.mutex};
-            pool.threads.push_back(thread);
-        }
+        explicit request(state& current) : pool(current) {}
         ~request() {
             const std::lock_guard lock{pool.mutex};
-            pool.threads.erase(std::find(pool.threads.begin(), pool.threads.end(), thread));
             if (loan.context) give_back(*this);
             pool.available.notify();
         }
 
         state& pool;
-        const std::thread::id thread = std::this_thread::get_id();
         context_loan loan;
         unsigned generation = 0;
         bool is_closed = false;  // By the server, which says nothing about the other contexts or the address.
@@ -96,10 +87,9 @@ private:
     bool lend(request& use) const {
         auto& pool = use.pool;
         std::unique_lock lock{pool.mutex};
-        const bool has_other_fibers = std::count(pool.threads.begin(), pool.threads.end(), use.thread) > 1;
         while (!use.loan.context) {
             const auto timeout = pool.timeout.value_or(initial_timeout_);
-            pool.available.wait(lock, timeout, has_other_fibers, [&] { return !pool.idle.empty() || may_open(pool); });
+            pool.available.wait(lock, timeout, [&] { return !pool.idle.empty() || may_open(pool); });
             if (!pool.idle.empty()) {
                 take_idle(use);
                 return true;
