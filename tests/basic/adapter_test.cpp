@@ -41,27 +41,59 @@ TEST_F(PoolAdapter, ReportsAnEmptyPoolAsNotSent) {
     }
 }
 
-TEST_F(PoolAdapter, WaitsForAnExhaustedPoolThatReturnsNull) {
-    const auto working = plain_context(server.tcp());
-    const auto free_at = clock::now() + 500ms;
-    const auto take = [&] { return clock::now() < free_at ? nullptr : working.get(); };
-    basic::connection busy{basic::pool_adapter(take, [](redisContext*) {})};
-    EXPECT_EQ(basic::px_lock(busy, "thing").try_acquire().release(), release_result::released);
+TEST_F(PoolAdapter, SkipsClosedContextsWhateverThePoolLeavesInErrno) {
+    const auto take = [&] {
+        auto* const context = pool.take();
+        errno = ENOENT;
+        return context;
+    };
+    basic::connection noisy{basic::pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
+    auto held = basic::px_lock{noisy, "thing"}.acquire();
+    proxy.reset_connections();
+    EXPECT_EQ(held.commit({{"INCR", "a"}})[0].integer(), 1);
 }
 
-TEST_F(PoolAdapter, AsksAPoolThatCannotConnectOnlyOnce) {
+TEST_F(PoolAdapter, AsksAPoolThatReturnsNullOnlyOnce) {
+    int attempts = 0;
+    basic::connection empty{basic::pool_adapter([&] {
+        ++attempts;
+        return unique_context{};
+    })};
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return basic::px_lock(empty, "thing").try_acquire(); }));
+    EXPECT_EQ(attempts, 1);
+}
+
+TEST_F(PoolAdapter, TriesEachContextOfAPoolThatCannotConnectOnlyOnce) {
+    constexpr int size = 4;
+    int attempts = 0;
+    const auto connect = [&] {
+        ++attempts;
+        return plain_context(proxy.where()).release();
+    };
     proxy.refuse_connections();
-    for (const bool returns_null : {false, true}) {
-        int attempts = 0;
-        basic::connection down{basic::pool_adapter([&] {
-            ++attempts;
-            auto context = plain_context(proxy.where());
-            if (returns_null) context.reset();
-            return context;
-        })};
-        EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return basic::px_lock(down, "thing").try_acquire(); }));
-        EXPECT_EQ(attempts, 1);
-    }
+    context_pool failing{connect, size};
+    basic::connection down{failing.adapter()};
+    attempts = 0;
+    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return basic::px_lock(down, "a").try_acquire(); }));
+    EXPECT_LE(attempts, size + 1) << "the last attempt shows that the pool has come full circle";
+}
+
+TEST_F(PoolAdapter, GivesUpOnAPoolThatKeepsCreatingFailedContexts) {
+    proxy.refuse_connections();
+    std::vector<unique_context> created;  // None is freed, so no address is reused.
+    const auto take = [&] { return created.emplace_back(plain_context(proxy.where())).get(); };
+    basic::connection down{basic::pool_adapter(take, [](redisContext*) {})};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return basic::px_lock(down, "a").try_acquire(); }));
+    EXPECT_LE(created.size(), 33U);
+}
+
+TEST_F(PoolAdapter, WaitsForOnlyOneConnectTimeout) {
+    proxy.refuse_connections();
+    basic::connection down{basic::pool_adapter([&] {
+        std::this_thread::sleep_for(2s);
+        return plain_context(proxy.where());
+    })};
+    EXPECT_TRUE(takes_between(2s, 3s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, [&] { down.connect(); })); }));
 }
 
 TEST_F(PoolAdapter, AsksAPoolThatCannotLogInOnlyOnce) {
@@ -104,16 +136,6 @@ TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
     }));
 }
 
-TEST_F(PoolAdapter, SkipsClosedContextsEvenIfThePoolIsSlow) {
-    const auto take_slowly = [&] {
-        std::this_thread::sleep_for(1'100ms);
-        return pool.take();
-    };
-    basic::connection slow{basic::pool_adapter(take_slowly, [&](redisContext* context) { pool.give_back(context); })};
-    proxy.reset_connections();
-    EXPECT_EQ(slow.command({"INCR", "a"}).integer(), 1);
-}
-
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
     lock.acquire().release();
     proxy.refuse_connections();
@@ -126,6 +148,40 @@ TEST_F(PoolAdapter, SurvivesAPauseOnContextsWithoutATimeout) {
     proxy.delay_replies(3'000ms);
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(proxy.connections_seen(), 4U);
+}
+
+// A pool of 20 that reconnects a failed context as soon as it gets it back, which takes 300 ms.
+class SlowPool : public basic_fixture {
+protected:
+    void repair_and_give_back(redisContext* context) {
+        if (context->err != 0) {
+            ++repairs;
+            std::this_thread::sleep_for(300ms);
+            ::redisReconnect(context);
+        }
+        pool.give_back(context);
+    }
+
+    int repairs = 0;
+    context_pool pool{proxy.where(), 20};
+    basic::connection pooled{basic::pool_adapter([this] { return pool.take(); },
+                                                 [this](redisContext* context) { repair_and_give_back(context); })};
+    basic::guard held = basic::px_lock{pooled, "thing", {1min}}.acquire();
+};
+
+TEST_F(SlowPool, IsReconnectedForOnlyASecondByADestructor) {
+    proxy.swallow_reply("EVAL");
+    EXPECT_TRUE(takes_between(0s, 2s, [&] { held = {}; }));
+    EXPECT_LE(repairs, 5);
+}
+
+TEST_F(SlowPool, LeavesACommitUnsentIfItLendsOnlyClosedContextsForASecond) {
+    proxy.reset_connections();
+    const auto failure = error_of([&] { return held.commit({{"INCR", "a"}}); });
+    EXPECT_TRUE(failure.temporary());
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_TRUE(held);
+    EXPECT_LE(repairs, 5);
 }
 
 class CommandFunction : public basic_fixture {

@@ -61,7 +61,7 @@ struct adapter {
 /// up to 30 seconds for a reply if it has none. **The pool must replace or reconnect a context whose `err` is set.**
 ///
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
-///     returns it to the pool. It may block or throw, is called again for up to a second while it returns null,
+///     returns it to the pool. It must block while the pool is exhausted, because null fails the request,
 ///     and must be thread-safe if threads or a renewing_guard share the connection.
 /// @return the argument for the constructor of connection.
 template <class Borrow>

@@ -11,7 +11,6 @@
 #include <utility>
 
 #include <tranca/basic/adapter.hpp>
-#include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/basic/context_source.hpp>
 #include <tranca/detail/basic/process_local.hpp>
 
@@ -79,72 +78,85 @@ private:
     process_local<state> state_;
 };
 
-/// The application's pool, which replaces a context whose `err` is set.
+/// Bounds a search through the application's pool, whose size is unknown and which may create contexts without end.
+class skipped_contexts {
+public:
+    /// Records a context, and returns whether the search may go on past it. That ends after a second, or when an address
+    /// or a descriptor recurs, because the pool is then lending a replacement.
+    [[nodiscard]] bool add(const redisContext& context) {
+        const bool is_new_address = addresses_.insert(&context).second;
+        if (!is_new_address || clock::now() >= deadline_) return false;
+        if (context.err == 0) return descriptors_.insert(context.fd).second;
+        ++failed_count_;
+        return failed_count_ <= max_failed;
+    }
+
+private:
+    static constexpr int max_failed = 32;  // A failed context has no descriptor, and its address may never recur.
+
+    const clock::time_point deadline_ = deadline_after(milliseconds{1'000});
+    std::set<const redisContext*> addresses_;
+    std::set<os::socket_handle> descriptors_;
+    int failed_count_ = 0;
+};
+
+/// The application's pool, which blocks while it is exhausted, and replaces a context whose `err` is set.
 class application_pool final : public context_source {
 public:
     explicit application_pool(basic::adapter pool) : pool_(std::move(pool)) {}
 
     // After a restart or an idle timeout, the server has closed all the contexts.
     context_loan take() override {
-        const auto is_closed = [](const redisContext& context) { return os::is_closed_by_peer(context.fd); };
-        return loan_of(borrow_skipping(is_closed), "the connection pool");
+        skipped_contexts skipped;
+        for (;;) {
+            auto context = borrow();
+            const bool has_failed = context->err != 0;
+            if (!has_failed && !os::is_closed_by_peer(context->fd))
+                return loan_of(std::move(context), "the connection pool");
+            const std::string problem = has_failed ? context->errstr : "the server has closed its contexts";
+            const bool may_go_on = skipped.add(*context);
+            hiredis::invalidate(*context);
+            if (!may_go_on) throw error(errc::connect_failed, "the connection pool: " + problem);
+        }
     }
 
     // While the server stays a replica, each operation would otherwise reconnect the whole pool.
-    void discard_all() override try {
+    void discard_all() override {
         if (clock::now() < next_discard_.load()) return;
-        static_cast<void>(borrow_skipping([](const redisContext&) { return true; }));
-        next_discard_ = deadline_after(milliseconds{1'000});
-    } catch (const error&) {
-        // The next request reports that.
+        try {
+            invalidate_idle_contexts();
+            next_discard_ = deadline_after(milliseconds{1'000});
+        } catch (const error&) {
+            // The next request reports that.
+        }
     }
 
     bool is_lent() const noexcept override { return true; }
     bool is_thread_safe() const noexcept override { return pool_.is_thread_safe; }
 
 private:
-    struct borrowed {
-        std::shared_ptr<redisContext> context;
-        bool has_connected;  // The pool has just opened the context, or has tried to.
-    };
-
-    // Invalidates the stale contexts and skips the failed ones, but stops at a new one, because the pool would otherwise
-    // open connections without end. A context is also new if it has the address or descriptor of one that was skipped.
-    template <class Predicate>
-    [[nodiscard]] std::shared_ptr<redisContext> borrow_skipping(Predicate is_stale) const {
-        constexpr std::size_t max_skipped_contexts = 1'000;
-        const auto deadline = deadline_after(milliseconds{1'000});
-        std::set<const redisContext*> addresses;
-        std::set<os::socket_handle> descriptors;
+    void invalidate_idle_contexts() const {
+        skipped_contexts skipped;
         for (;;) {
-            const auto [context, has_connected] = borrow_or_wait(deadline);
-            if (!context || has_connected || addresses.size() == max_skipped_contexts) return context;
-            const bool is_open = context->err == 0;
-            if (!is_open && clock::now() >= deadline) return context;  // Each attempt may be timing out.
-            if (is_open && !is_stale(*context)) return context;
-            if (addresses.count(context.get()) > 0 || (is_open && descriptors.count(context->fd) > 0)) return context;
-            addresses.insert(context.get());
-            if (is_open) descriptors.insert(context->fd);
+            const auto context = borrow();
+            const bool may_go_on = skipped.add(*context);
+            if (!may_go_on) return;
             hiredis::invalidate(*context);
         }
     }
 
-    // Some pools return null while they are exhausted, but also if they cannot connect.
-    [[nodiscard]] borrowed borrow_or_wait(clock::time_point deadline) const try {
-        backoff polling{milliseconds{1}, milliseconds{20}};
-        for (;;) {
-            const os::connect_detector detector;
-            borrowed result{pool_.borrow(), false};
-            result.has_connected = detector.has_seen_attempt(result.context && result.context->err != 0);
-            if (result.context || result.has_connected || clock::now() >= deadline) return result;
-            result.context.reset();  // Gives back an empty handle.
-            std::this_thread::sleep_for(polling.next_pause());
+    [[nodiscard]] std::shared_ptr<redisContext> borrow() const {
+        std::shared_ptr<redisContext> context;
+        try {
+            context = pool_.borrow();
+        } catch (const std::exception& failure) {
+            throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
+        } catch (...) {
+            if (!std::current_exception()) throw;  // The thread is being canceled.
+            throw error(errc::connect_failed, "the connection pool threw an unknown exception");
         }
-    } catch (const std::exception& failure) {
-        throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
-    } catch (...) {
-        if (!std::current_exception()) throw;  // The thread is being canceled.
-        throw error(errc::connect_failed, "the connection pool threw an unknown exception");
+        if (!context) throw error(errc::connect_failed, "the connection pool returned no context");
+        return context;
     }
 
     const basic::adapter pool_;

@@ -37,18 +37,6 @@ namespace detail::os {
 /// Returns whether the last read or write of this thread failed because of the socket's own timeout.
 [[nodiscard]] inline bool has_socket_timed_out() noexcept { return errno == EAGAIN || errno == ETIMEDOUT; }
 
-/// Detects, from what hiredis leaves in errno, whether a function of the application has tried to connect.
-struct connect_detector {
-    connect_detector() noexcept { errno = 0; }
-
-    /// If the function has returned a failed context, any error counts, because a login can fail in many ways.
-    [[nodiscard]] bool has_seen_attempt(bool has_failed) const noexcept {
-        if (has_failed) return errno != 0;
-        return errno == EINPROGRESS || errno == EALREADY || errno == EISCONN || errno == ECONNREFUSED ||
-               errno == ECONNRESET || errno == ENOENT || errno == ENETUNREACH || errno == EHOSTUNREACH;
-    }
-};
-
 using poll_timeout = std::chrono::duration<int, std::milli>;
 
 #ifndef _WIN32
