@@ -1,7 +1,7 @@
 // The basic tier on sw::redis::Redis and sw::redis::RedisCluster.
 #include <sw/redis++/patterns/redlock.h>
 
-#include <tranca/basic/redis_plus_plus.hpp>
+#include <tranca/adapters/redis_plus_plus.hpp>
 
 #include "basic/basic_fixture.hpp"
 #include "support/cluster_fixture.hpp"

@@ -1,5 +1,5 @@
 // Runs the contract suite of tests/basic/contract on redis-plus-plus.
-#include <tranca/basic/redis_plus_plus.hpp>
+#include <tranca/adapters/redis_plus_plus.hpp>
 
 #include "basic/contract/connection_fixture.hpp"
 

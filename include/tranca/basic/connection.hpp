@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include <tranca/adapters/detail/application_pool.hpp>
+#include <tranca/adapters/detail/forwarding_session.hpp>
 #include <tranca/arguments.hpp>
 #include <tranca/basic/adapter.hpp>
 #include <tranca/basic/options.hpp>
 #include <tranca/basic/reply.hpp>
 #include <tranca/detail/basic/context_session.hpp>
-#include <tranca/detail/basic/forwarding_session.hpp>
-#include <tranca/detail/basic/lent_contexts.hpp>
 #include <tranca/detail/basic/owned_pool.hpp>
 #include <tranca/detail/basic/recovery.hpp>
 

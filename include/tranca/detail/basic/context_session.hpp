@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/basic/context_source.hpp>
+#include <tranca/detail/basic/fifo_condition.hpp>
 #include <tranca/detail/basic/session.hpp>
 
 namespace tranca {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include <tranca/detail/basic/context_source.hpp>
-#include <tranca/detail/basic/open_context.hpp>
+#include <tranca/detail/basic/fifo_condition.hpp>
+#include <tranca/detail/basic/owned_context.hpp>
 #include <tranca/detail/basic/process_local.hpp>
 
 namespace tranca {

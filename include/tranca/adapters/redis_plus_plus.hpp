@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <tranca/adapters/detail/redis_plus_plus_request.hpp>
 #include <tranca/basic.hpp>
-#include <tranca/detail/basic/redis_plus_plus_request.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

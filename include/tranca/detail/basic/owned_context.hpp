@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <tranca/basic/options.hpp>
-#include <tranca/detail/basic/context_source.hpp>
+#include <tranca/detail/basic/fifo_condition.hpp>
 #include <tranca/detail/basic/tcp_connect.hpp>
 
 namespace tranca {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include <tranca/basic/adapter.hpp>
-#include <tranca/detail/basic/context_source.hpp>
+#include <tranca/detail/basic/fifo_condition.hpp>
 #include <tranca/detail/basic/process_local.hpp>
 
 namespace tranca {

@@ -6,7 +6,7 @@
 
 #include <sw/redis++/redis++.h>
 
-#include <tranca/detail/basic/forwarding_session.hpp>
+#include <tranca/adapters/detail/forwarding_session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
