@@ -5,6 +5,7 @@
 #include <iostream>
 #include <memory>
 
+#include <tranca/adapters/context.hpp>
 #include <tranca/basic.hpp>
 
 using namespace std::chrono_literals;
@@ -27,7 +28,7 @@ int main(int argc, char** argv) try {
     redisSetTimeout(context.get(), {2, 0});  // Otherwise, a silent server blocks a request for as long as the lease.
     redisEnableKeepAlive(context.get());     // Otherwise, a NAT gateway may drop the connection while it is idle.
 
-    tranca::basic::connection redis{context.get()};
+    tranca::basic::connection redis{tranca::basic::context_adapter{context.get()}};
     return write_invoices(redis) ? 0 : 1;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

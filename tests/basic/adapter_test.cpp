@@ -128,9 +128,9 @@ TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
 }
 
 TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
-    auto declared = pool.adapter();
-    declared.is_thread_safe = false;
-    basic::connection single{declared};
+    const auto give_back = [&](redisContext* context) { pool.give_back(context); };
+    basic::connection single{
+        basic::pool_adapter([&] { return pool.take(); }, give_back, basic::thread_safety::single_threaded)};
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
         return basic::renewing_guard{basic::px_lock{single, "a"}.acquire()};
     }));
@@ -187,12 +187,12 @@ TEST_F(SlowPool, LeavesACommitUnsentIfItLendsOnlyClosedContextsForASecond) {
 class CommandFunction : public basic_fixture {
 protected:
     std::function<void(std::string_view name, std::string_view key)> after_command = [](auto, auto) {};
-    basic::connection forwarding{[this](const auto& command, std::string_view key) {
-                                     auto result = redis.pipeline({command}).front();
-                                     after_command(command.front(), key);
-                                     return result;
-                                 },
-                                 basic::delivery::at_most_once};
+    const basic::command_function run = [this](const auto& command, std::string_view key) {
+        auto result = redis.pipeline({command}).front();
+        after_command(command.front(), key);
+        return result;
+    };
+    basic::connection forwarding{basic::function_adapter(run, basic::delivery::at_most_once)};
     const basic::px_lock lock{forwarding, "thing"};
 };
 
@@ -206,8 +206,9 @@ TEST_F(CommandFunction, MayReturnAnyPointerToAReply) {
         return std::unique_ptr<redisReply, void (*)(void*)>{plain(command, key), ::freeReplyObject};
     };
     for (const auto& each : std::vector<basic::command_function>{untyped, plain, smart})
-        EXPECT_EQ(basic::connection{each}.command({"PING"}).text(), "PONG");
-    EXPECT_EQ(basic::connection{plain}.command({"PING"}).text(), "PONG");
+        EXPECT_EQ(basic::connection{basic::function_adapter(each)}.command({"PING"}).text(), "PONG");
+    EXPECT_EQ(basic::connection{basic::function_adapter(plain)}.command({"PING"}).text(), "PONG");
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { return basic::function_adapter(nullptr); }));
 }
 
 TEST_F(CommandFunction, ReceivesTheRoutingKey) {
@@ -225,11 +226,11 @@ TEST_F(CommandFunction, HasItsFailuresTranslatedAndCleanedUp) {
         {[] { throw std::runtime_error{"NOPERM this user has no permissions"}; }, errc::no_permission},
     };
     for (const auto& failure : failures) {
-        basic::connection resending{[&](const auto& command, auto) {
+        basic::connection resending{basic::function_adapter([&](const auto& command, auto) {
             auto result = redis.command(command);
             after_command(command.front(), "");
             return result;
-        }};
+        })};
         const basic::px_lock own{resending, "thing"};
         after_command = [&](auto name, auto) {
             if (name == "SET") failure.first();
@@ -272,7 +273,7 @@ TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
         fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{std::move(held)}; }));
     EXPECT_EQ(held.release(), release_result::released);
 
-    basic::connection resending{[&](const auto& command, auto) { return redis.command(command); }};
+    basic::connection resending{basic::function_adapter(run)};
     const basic::px_lock other{resending, "thing"};
     EXPECT_TRUE(fails_with(errc::invalid_argument, "at_most_once", [&] { return other.reading({{"GET", "a"}}); }));
 }

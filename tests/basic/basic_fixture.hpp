@@ -2,6 +2,9 @@
 // This header must be valid C++17.
 #pragma once
 
+#include <tranca/adapters/context.hpp>
+#include <tranca/adapters/function.hpp>
+#include <tranca/adapters/pool.hpp>
 #include <tranca/basic.hpp>
 
 namespace tranca::testing {

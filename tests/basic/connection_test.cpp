@@ -126,8 +126,9 @@ TEST_F(BasicConnection, RejectsBadOptions) {
     for (const auto& options : bad)
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { basic::connection{options}; }));
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({}); }));
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { basic::connection{static_cast<redisContext*>(nullptr)}; }));
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "borrowed", [&] { redis.reset(*plain_context(server.tcp())); }));
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, [] { basic::context_adapter{static_cast<redisContext*>(nullptr)}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { basic::connection{basic::connection::context_factory{}}; }));
 }
 
 TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
@@ -151,7 +152,8 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
         const unique_context context{::redisConnectUnix(server.unix_socket().path.c_str())};
-        basic::connection borrowed{*context};  // The other kinds would notice the close before writing.
+        // The other kinds would notice the close before writing.
+        basic::connection borrowed{basic::context_adapter{*context}};
         redis.command({"CLIENT", "KILL", "ID", borrowed.command({"CLIENT", "ID"}).integer()});
         EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return borrowed.command({"PING"}); }));
         sigset_t blocked;
@@ -215,7 +217,8 @@ protected:
     }
 
     const unique_context context = plain_context(proxy.where());
-    basic::connection borrowed{*context};
+    const basic::context_adapter lent{*context};
+    basic::connection borrowed{lent};
     const basic::px_lock lock{borrowed, "thing"};
 };
 
@@ -305,15 +308,24 @@ TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
     proxy.reset_connections();
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return held.extend(); }));
     const auto replacement = plain_context(server.tcp());
-    borrowed.reset(*replacement);
+    lent.reset(*replacement);
     EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST_F(BorrowedContext, IsSharedByTheCopiesOfItsAdapter) {
+    basic::connection second{lent};
+    const auto replacement = plain_context(server.tcp());
+    basic::context_adapter{lent}.reset(replacement.get());
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { lent.reset(nullptr); }));
+    proxy.reset_connections();
+    EXPECT_EQ(second.command({"CLIENT", "ID"}).integer(), borrowed.command({"CLIENT", "ID"}).integer());
 }
 
 TEST_F(BorrowedContext, IsRejectedAfterForkOrIfItDoesNotBlock) {
     child_process child{[&] { EXPECT_TRUE(fails_with(errc::forked, [&] { return lock.try_acquire(); })); }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
     const unique_context nonblocking{::redisConnectNonBlock("127.0.0.1", server.port())};
-    borrowed.reset(*nonblocking);
+    lent.reset(*nonblocking);
     EXPECT_TRUE(fails_with(errc::invalid_argument, "blocking", [&] { return lock.try_acquire(); }));
 }
 

@@ -39,7 +39,7 @@ TYPED_TEST_SUITE(Primitive, all_primitives);
 
 TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
     const auto context = plain_context(this->server.tcp());
-    basic::connection borrowed{*context};
+    basic::connection borrowed{basic::context_adapter{*context}};
     context_pool pool{this->server.tcp(), 2};
     basic::connection pooled{pool.adapter()};
     for (auto* const through : {&this->proxied, &borrowed, &pooled}) {
@@ -74,9 +74,9 @@ TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
 }
 
 TYPED_TEST(Primitive, WorksThroughAClientThatResendsEveryCommand) {
-    basic::connection resending{[&](const auto& command, auto) {
+    basic::connection resending{basic::function_adapter([&](const auto& command, auto) {
         return this->redis.pipeline({command, command}).back();
-    }};
+    })};
     auto held = this->make_on(resending).try_acquire();
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(this->make_on(resending).try_acquire().empty());
@@ -240,7 +240,7 @@ TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
 
 TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
     const auto context = plain_context(this->proxy.where());
-    basic::connection borrowed{*context};
+    basic::connection borrowed{basic::context_adapter{*context}};
     this->proxy.swallow_reply(this->grant());
     EXPECT_TRUE(error_of([&] { return this->make_on(borrowed).try_acquire(); }).in_doubt());
     EXPECT_FALSE(this->is_free());

@@ -66,7 +66,7 @@ TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
 
 TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {
     const auto context = plain_context(this->server.tcp());
-    basic::connection borrowed{*context};
+    basic::connection borrowed{basic::context_adapter{*context}};
     ::freeReplyObject(::redisCommand(context.get(), "WATCH balance"));
     this->raw.set("balance", "changed");
     EXPECT_TRUE(fails_with(errc::try_again, "watching", [&] { return make<TypeParam>(borrowed, 1).try_acquire(); }));

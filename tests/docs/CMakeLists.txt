@@ -2,7 +2,8 @@
 
 tranca_add_check(docs_site "${PROJECT_SOURCE_DIR}/docs/site/build")
 
-set(patterns docs/*.md docs/primitives/*.md README.md examples/README.md include/tranca/*.hpp include/tranca/basic/*.hpp)
+set(patterns docs/*.md docs/primitives/*.md README.md examples/README.md include/tranca/*.hpp include/tranca/basic/*.hpp
+             include/tranca/adapters/*.hpp)
 list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" ${patterns})
 list(REMOVE_ITEM pages include/tranca/opentelemetry.hpp) # package_opentelemetry fetches the SDK and compiles that example.

@@ -216,7 +216,8 @@ TEST_F(MutexTransaction, IsRejectedByOtherGuards) {
     expect_rejected(semaphore{redis, "permits", 1}.acquire(), increment);
     expect_rejected(shared_mutex{redis, "shared"}.acquire(), increment);
     basic::connection plain{server.url()};
-    basic::connection resending{[&](const auto& command, auto) { return plain.command(command); }};
+    basic::connection resending{
+        basic::function_adapter([&](const auto& command, auto) { return plain.command(command); })};
     expect_rejected(basic::atomic_semaphore{plain, "permits", 1}.acquire(), command_list{{"INCR", "a"}});
     expect_rejected(basic::px_lock{resending, "thing"}.acquire(), command_list{{"INCR", "a"}});
     EXPECT_EQ(raw.exists("a"), 0);

@@ -211,8 +211,8 @@ using ApplicationScript = basic_fixture;
 TEST_F(ApplicationScript, RunsOnceAndKeepsItsConnectionWhateverItReturns) {
     constexpr std::string_view write_and_fail = "redis.call('INCR', 'runs') return {err = ARGV[1]}";
     client other{proxy.url()};
-    basic::connection forwarding{[&](const auto& command, auto) { return redis.pipeline({command}).front(); },
-                                 basic::delivery::at_most_once};
+    const auto run = [&](const auto& command, auto) { return redis.pipeline({command}).front(); };
+    basic::connection forwarding{basic::function_adapter(run, basic::delivery::at_most_once)};
     for (const char* const text : {"TRYAGAIN later", "TRYAGAIN Multiple keys request during rehashing of slot",
                                    "CLUSTERDOWN soon", "READONLY account", "MASTERDOWN for the night", "ASK 1 again"}) {
         raw.del("runs");

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <tranca/adapters/detail/redis_plus_plus_request.hpp>
+#include <tranca/adapters/function.hpp>
 #include <tranca/basic.hpp>
 
 namespace tranca {
@@ -29,7 +30,7 @@ template <class Client>
         if (process != detail::os::cached_process_id()) throw error(errc::forked, "the redis-plus-plus client");
         return detail::run_on_redis_plus_plus(client, command, key);
     };
-    return {run, delivery::at_most_once, true};
+    return function_adapter(run, delivery::at_most_once, thread_safety::thread_safe);
 }
 
 }  // namespace basic

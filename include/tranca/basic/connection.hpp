@@ -11,13 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/adapters/detail/application_pool.hpp>
-#include <tranca/adapters/detail/forwarding_session.hpp>
 #include <tranca/arguments.hpp>
 #include <tranca/basic/adapter.hpp>
 #include <tranca/basic/options.hpp>
 #include <tranca/basic/reply.hpp>
-#include <tranca/detail/basic/context_session.hpp>
 #include <tranca/detail/basic/owned_pool.hpp>
 #include <tranca/detail/basic/recovery.hpp>
 
@@ -29,8 +26,8 @@ class holder_store;
 
 namespace basic {
 
-/// A blocking connection to Redis. It owns a small pool of hiredis contexts, borrows the application's, or forwards to
-/// another client.
+/// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context, pool
+/// or client through an adapter.
 ///
 /// @code
 /// tranca::basic::connection server{host, port};
@@ -39,11 +36,11 @@ namespace basic {
 ///
 /// Each request takes a context, makes one round trip, and gives the context back. The next request may get another
 /// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on a context
-/// has a timeout, and none raises SIGPIPE. On macOS and FreeBSD, that does not cover what a context factory or a
-/// forwarding function writes itself, so ignore the signal if you use one there.
+/// has a timeout, and none raises SIGPIPE. On macOS and FreeBSD, that does not cover what a context factory writes
+/// itself, so ignore the signal if you use one there.
 ///
-/// Owned contexts are opened on demand, use TCP keepalive, and all lead to the same server. They are replaced after a
-/// failure, after fork(), or if the server has closed them.
+/// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if the
+/// server has closed them. **All addresses of a host name must lead to the same server.**
 ///
 /// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation. Its
 /// destructor sends nothing.
@@ -74,13 +71,7 @@ public:
 
     /// Uses the server that `options` describes.
     /// @throws error with errc::invalid_argument for a bad option.
-    explicit connection(const connection_options& options) {
-        detail::hiredis::validate(options);
-        const auto open = [options](auto why, auto& address) {
-            return detail::hiredis::open_context(options, why, address);
-        };
-        use(std::make_shared<detail::owned_pool>(open, options.max_connections, options.command_timeout));
-    }
+    explicit connection(const connection_options& options) : session_(std::make_shared<detail::owned_pool>(options)) {}
 
     /// Opens its contexts with a function, which lets you set up TLS.
     ///
@@ -89,61 +80,19 @@ public:
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
-    explicit connection(context_factory factory, int max_connections = 1) {
-        if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
-        auto open = [factory = std::move(factory)](auto why, auto& /*address*/) {
-            return detail::hiredis::open_context(factory, why);
-        };
-        use(std::make_shared<detail::owned_pool>(std::move(open), max_connections, default_timeout));
-    }
+    explicit connection(context_factory factory, int max_connections = 1)
+        : session_(std::make_shared<detail::owned_pool>(std::move(factory), max_connections)) {}
 
-    /// Borrows the application's blocking context. Requests use its timeout, or wait up to 30 seconds for a reply if it
-    /// has none.
+    /// Uses the application's own context, pool or client.
     ///
-    /// Read the replies to your own commands before using a lock. Each request verifies this with a pipelined ECHO.
-    /// If that check or the connection fails, or a request times out, `context.err` is set. The context is never
-    /// reconnected, because redisReconnect() would forget AUTH and SELECT, so repair it yourself or call reset().
-    explicit connection(redisContext& context) : borrowed_(std::make_shared<detail::borrowed_context>(context)) {
-        use(borrowed_);
-    }
-
-    /// Borrows a context as the overload for a reference does, and does not free it.
-    /// @throws error with errc::invalid_argument if `context` is null.
-    explicit connection(redisContext* context) : connection(dereference(context)) {}
-
-    /// Uses the application's pool or client, whose exceptions become tranca::error.
-    ///
-    /// @param client The result of pool_adapter() or redis_plus_plus_adapter().
-    /// @throws error with errc::invalid_argument if the adapter has no function.
-    explicit connection(adapter client) {
-        if (client.run || !client.borrow) session_ = std::make_unique<detail::forwarding_session>(std::move(client));
-        else use(std::make_shared<detail::application_pool>(std::move(client)));
-    }
-
-    /// Forwards every command to a function.
-    ///
-    /// @param run The function that runs one command.
-    /// @param sends Whether `run` may resend a command. If so, an attempt on a busy lock takes a second round trip, and
-    ///     a release that finds its lock gone returns release_result::unknown.
-    /// @throws error with errc::invalid_argument if `run` is empty.
-    explicit connection(command_function run, delivery sends = delivery::may_resend)
-        : connection(adapter{std::move(run), sends}) {}
+    /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or redis_plus_plus_adapter().
+    explicit connection(const adapter& client) : session_(client.session_) {}
 
     /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection(const connection&) = delete;
 
     /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection& operator=(const connection&) = delete;
-
-    /// Replaces the borrowed context, for example a broken one. Existing locks and guards use the new one too.
-    /// @throws error with errc::invalid_argument unless the connection was created with a context.
-    void reset(redisContext& context) {
-        if (!borrowed_) throw error(errc::invalid_argument, "only a borrowed context can be replaced");
-        borrowed_->reset(context);
-    }
-
-    /// Replaces the borrowed context as the overload for a reference does, and also rejects null.
-    void reset(redisContext* context) { reset(dereference(context)); }
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
     /// this only to detect a bad configuration early.
@@ -187,11 +136,6 @@ public:
 private:
     friend class detail::holder_store;
 
-    static redisContext& dereference(redisContext* context) {
-        if (context == nullptr) throw error(errc::invalid_argument, "the redisContext must not be null");
-        return *context;
-    }
-
     static void require_stateless(const detail::command_words& words) {
         if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
         if (!detail::changes_state(words)) return;
@@ -213,12 +157,7 @@ private:
         return recovery_.run(*session_, detail::operation::application_command, request);
     }
 
-    void use(std::shared_ptr<detail::context_source> source) {
-        session_ = std::make_unique<detail::context_session>(std::move(source));
-    }
-
-    std::shared_ptr<detail::borrowed_context> borrowed_;  // Null for the other kinds of connection.
-    std::unique_ptr<detail::session> session_;
+    const std::shared_ptr<detail::session> session_;
     detail::recovery recovery_;
 };
 

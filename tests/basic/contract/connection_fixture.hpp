@@ -47,6 +47,14 @@ template <class Resource, class Argument>
     return {new basic::connection{argument(*resource)}, [resource](basic::connection* done) { delete done; }};
 }
 
+/// The deleter of a connection on a borrowed context, through which a test finds the adapter.
+struct borrowing_deleter {
+    void operator()(basic::connection* done) const { delete done; }
+
+    std::shared_ptr<redisContext> context;
+    basic::context_adapter lent;
+};
+
 class connection_setup {
 protected:
     explicit connection_setup(const connection_kind& under_test) : kind(under_test) {}

@@ -24,7 +24,8 @@ std::shared_ptr<basic::connection> factory(const address& server, milliseconds t
 
 std::shared_ptr<basic::connection> borrowed(const address& server, milliseconds timeout) {
     const std::shared_ptr<redisContext> context{log_in(server, timeout), ::redisFree};
-    return connection_on(context, [](redisContext& lent) { return &lent; });
+    const basic::context_adapter lent{*context};
+    return {new basic::connection{lent}, borrowing_deleter{context, lent}};
 }
 
 std::shared_ptr<basic::connection> pool(const address& server, milliseconds timeout) {
@@ -61,7 +62,7 @@ private:
 std::shared_ptr<basic::connection> function(const address& server, milliseconds timeout) {
     return connection_on(std::make_shared<application_client>(server, timeout), [](application_client& client) {
         const auto run = [&client](const auto& command, std::string_view) { return client.run(command); };
-        return basic::adapter{run, basic::delivery::at_most_once, true};
+        return basic::function_adapter(run, basic::delivery::at_most_once, basic::thread_safety::thread_safe);
     });
 }
 

@@ -157,7 +157,7 @@ protected:
     void complete_another_lock_operation() {
         if (!kind.can_reconnect) {
             replacement.reset(log_in(proxy.where(), timeout));
-            redis.reset(replacement.get());
+            std::get_deleter<borrowing_deleter>(owner)->lent.reset(replacement.get());
         }
         const basic::px_lock other{redis, "other"};
         const bool has_stale_contexts = kind.name == "pool"sv && GetParam().fault == event::silent_drop;

@@ -1,82 +1,20 @@
 #pragma once
 
-// The two sources of contexts that belong to the application, whose socket options are never changed.
-
 #include <atomic>
 #include <exception>
+#include <functional>
 #include <memory>
-#include <mutex>
 #include <set>
-#include <thread>
+#include <string>
 #include <utility>
+#include <vector>
 
-#include <tranca/basic/adapter.hpp>
-#include <tranca/detail/basic/fifo_condition.hpp>
-#include <tranca/detail/basic/process_local.hpp>
+#include <tranca/adapters/detail/lent_round_trip.hpp>
+#include <tranca/detail/basic/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
-/// Limits the wait for a reply on a context without a timeout. It is long because a timeout breaks the context, which
-/// the application could otherwise have kept using after a pause of the server.
-inline constexpr milliseconds lent_context_timeout{30'000};
-
-[[nodiscard]] inline context_loan loan_of(std::shared_ptr<redisContext> context, const std::string& description) {
-    hiredis::require_usable(context.get(), description);
-    const auto own_timeout = os::receive_timeout(context->fd);
-    return {std::move(context), own_timeout > milliseconds::zero() ? own_timeout : lent_context_timeout};
-}
-
-/// A single context, on which threads take turns.
-class borrowed_context final : public context_source {
-public:
-    explicit borrowed_context(redisContext& context) { reset(context); }
-
-    context_loan take() override {
-        auto& shared = state_.get();
-        std::unique_lock lock{shared.mutex};
-        wait_for_turn(shared, lock);
-        if (shared.context == nullptr) throw error(errc::forked, "the borrowed redisContext");
-        shared.user = std::this_thread::get_id();
-        lock.unlock();
-
-        const auto end_turn = [&shared](redisContext*) {
-            const std::lock_guard relocked{shared.mutex};
-            shared.user = {};
-            shared.available.notify();
-        };
-        return loan_of({shared.context, end_turn}, "redisContext");
-    }
-
-    bool is_lent() const noexcept override { return true; }
-    bool can_reconnect() const noexcept override { return false; }
-    bool is_thread_safe() const noexcept override { return false; }
-
-    /// Replaces the context without touching the old one, which the application may already have freed.
-    void reset(redisContext& context) {
-        auto& shared = state_.get();
-        std::unique_lock lock{shared.mutex};
-        wait_for_turn(shared, lock);
-        shared.context = &context;
-    }
-
-private:
-    struct state {
-        std::mutex mutex;
-        fifo_condition available;
-        redisContext* context = nullptr;  // Null in a forked child.
-        std::thread::id user;
-    };
-
-    static void wait_for_turn(state& shared, std::unique_lock<std::mutex>& lock) {
-        if (shared.user == std::this_thread::get_id())
-            throw error(errc::invalid_argument, "this thread is already in a request on the borrowed redisContext");
-        shared.available.wait(lock, lent_context_timeout, [&] { return shared.user == std::thread::id{}; });
-    }
-
-    process_local<state> state_;
-};
 
 /// Bounds a search through the application's pool, whose size is unknown and which may create contexts without end.
 class skipped_contexts {
@@ -100,28 +38,23 @@ private:
     int failed_count_ = 0;
 };
 
-/// The application's pool, which blocks while it is exhausted, and replaces a context whose `err` is set.
-class application_pool final : public context_source {
+/// A session on the application's pool, which blocks while it is exhausted, and replaces a context whose `err` is set.
+class application_pool final : public session {
 public:
-    explicit application_pool(basic::adapter pool) : pool_(std::move(pool)) {}
+    /// `lend` returns a pointer whose destruction gives the context back.
+    application_pool(std::function<std::shared_ptr<redisContext>()> lend, bool is_thread_safe)
+        : lend_(std::move(lend)), is_thread_safe_(is_thread_safe) {}
 
-    // After a restart or an idle timeout, the server has closed all the contexts.
-    context_loan take() override {
-        skipped_contexts skipped;
-        for (;;) {
-            auto context = borrow();
-            const bool has_failed = context->err != 0;
-            if (!has_failed && !os::is_closed_by_peer(context->fd))
-                return loan_of(std::move(context), "the connection pool");
-            const std::string problem = has_failed ? context->errstr : "the server has closed its contexts";
-            const bool may_go_on = skipped.add(*context);
-            hiredis::invalidate(*context);
-            if (!may_go_on) throw error(errc::connect_failed, "the connection pool: " + problem);
-        }
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                       const hiredis::undo_command& undo) override {
+        const auto context = borrow_open_context();
+        auto replies = hiredis::lent_round_trip(*context, commands, undo);
+        hiredis::invalidate_if_demoted(*context, commands, replies);
+        return replies;
     }
 
     // While the server stays a replica, each operation would otherwise reconnect the whole pool.
-    void discard_all() override {
+    void discard_stale_connections() override {
         if (clock::now() < next_discard_.load()) return;
         try {
             invalidate_idle_contexts();
@@ -131,10 +64,23 @@ public:
         }
     }
 
-    bool is_lent() const noexcept override { return true; }
-    bool is_thread_safe() const noexcept override { return pool_.is_thread_safe; }
+    bool is_thread_safe() const noexcept override { return is_thread_safe_; }
 
 private:
+    // After a restart or an idle timeout, the server has closed all the contexts.
+    [[nodiscard]] std::shared_ptr<redisContext> borrow_open_context() const {
+        skipped_contexts skipped;
+        for (;;) {
+            auto context = borrow();
+            const bool has_failed = context->err != 0;
+            if (!has_failed && !os::is_closed_by_peer(context->fd)) return context;
+            const std::string problem = has_failed ? context->errstr : "the server has closed its contexts";
+            const bool may_go_on = skipped.add(*context);
+            hiredis::invalidate(*context);
+            if (!may_go_on) throw error(errc::connect_failed, "the connection pool: " + problem);
+        }
+    }
+
     void invalidate_idle_contexts() const {
         skipped_contexts skipped;
         for (;;) {
@@ -148,7 +94,7 @@ private:
     [[nodiscard]] std::shared_ptr<redisContext> borrow() const {
         std::shared_ptr<redisContext> context;
         try {
-            context = pool_.borrow();
+            context = lend_();
         } catch (const std::exception& failure) {
             throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
         } catch (...) {
@@ -159,7 +105,8 @@ private:
         return context;
     }
 
-    const basic::adapter pool_;
+    const std::function<std::shared_ptr<redisContext>()> lend_;
+    const bool is_thread_safe_;
     std::atomic<clock::time_point> next_discard_{(clock::time_point::min)()};
 };
 

@@ -2,17 +2,27 @@
 
 #include <atomic>
 #include <exception>
+#include <functional>
+#include <memory>
 #include <string>
+#include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
-#include <tranca/basic/adapter.hpp>
 #include <tranca/detail/basic/session.hpp>
 #include <tranca/detail/common/scripted_transaction.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
+
+/// Lets a command_function return anything that a reply can own, although a reply takes ownership only explicitly.
+struct forwarded_reply : basic::reply {
+    template <class Result, class = std::enable_if_t<std::is_constructible_v<basic::reply, Result>>>
+    forwarded_reply(Result result) : reply(std::move(result)) {}
+    forwarded_reply(void* result) : reply(static_cast<redisReply*>(result)) {}
+};
 
 /// Restores an error reply that another client has turned into an exception.
 [[nodiscard]] inline basic::reply make_error_reply(std::string_view message) {
@@ -30,9 +40,10 @@ namespace detail {
 /// A session that passes each command to a function of the application.
 class forwarding_session final : public session {
 public:
-    explicit forwarding_session(basic::adapter client) : client_(std::move(client)) {
-        if (!client_.run) throw error(errc::invalid_argument, "the command function must not be empty");
-    }
+    using function = std::function<forwarded_reply(const command_words& command, std::string_view key)>;
+
+    forwarding_session(function run, bool may_resend, bool is_thread_safe)
+        : run_(std::move(run)), may_resend_(may_resend), is_thread_safe_(is_thread_safe) {}
 
     std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
                                        const hiredis::undo_command& /*undo*/) override {
@@ -61,31 +72,33 @@ public:
         return os::time_with_suspensions() - last_reply_.load() > milliseconds{100};
     }
 
-    bool can_reconnect() const noexcept override { return true; }
-    bool is_thread_safe() const noexcept override { return client_.is_thread_safe; }
-    bool may_resend() const noexcept override { return client_.sends != basic::delivery::at_most_once; }
+    bool may_resend() const noexcept override { return may_resend_; }
+    bool is_thread_safe() const noexcept override { return is_thread_safe_; }
 
 private:
-    basic::reply send(const command_words& words) try {
-        const os::sigpipe_guard no_sigpipe{
-            os::no_socket};  // Clients that are built on hiredis leave that to their callers.
-        basic::reply result = client_.run(words, routing_key_of(words));
-        last_reply_ = os::time_with_suspensions();
-        return result;
-    } catch (const error&) {
-        throw;
-    } catch (const std::exception& failure) {
-        // Some clients throw the text of an error reply. Anything else is probably a broken connection.
-        const std::string_view message = failure.what();
-        const bool is_error_reply = starts_with(message, "ERR ") || code_of_first_word(message).has_value();
-        if (is_error_reply) return make_error_reply(message);
-        throw error(errc::connection_lost, printable(message, 500), effect::in_doubt);
-    } catch (...) {
-        if (!std::current_exception()) throw;  // The thread is being canceled.
-        throw error(errc::connection_lost, "the client threw an unknown exception", effect::in_doubt);
+    basic::reply send(const command_words& words) {
+        const os::sigpipe_guard no_sigpipe{os::no_socket};  // Clients that use hiredis leave that to their callers.
+        try {
+            basic::reply result = run_(words, routing_key_of(words));
+            last_reply_ = os::time_with_suspensions();
+            return result;
+        } catch (const error&) {
+            throw;
+        } catch (const std::exception& failure) {
+            // Some clients throw the text of an error reply. Anything else is probably a broken connection.
+            const std::string_view message = failure.what();
+            const bool is_error_reply = starts_with(message, "ERR ") || code_of_first_word(message).has_value();
+            if (is_error_reply) return make_error_reply(message);
+            throw error(errc::connection_lost, printable(message, 500), effect::in_doubt);
+        } catch (...) {
+            if (!std::current_exception()) throw;  // The thread is being canceled.
+            throw error(errc::connection_lost, "the client threw an unknown exception", effect::in_doubt);
+        }
     }
 
-    const basic::adapter client_;
+    const function run_;
+    const bool may_resend_;
+    const bool is_thread_safe_;
     std::atomic<std::chrono::nanoseconds> last_reply_{std::chrono::nanoseconds::zero()};
 };
 

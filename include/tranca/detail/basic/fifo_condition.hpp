@@ -2,43 +2,13 @@
 
 #include <condition_variable>
 #include <list>
-#include <memory>
 #include <mutex>
-#include <string>
 
-#include <tranca/detail/basic/round_trip.hpp>
+#include <tranca/detail/common/durations.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
-/// A context that one request has to itself. Destroying the loan gives it back, and its source then discards it if `err`
-/// is set.
-struct context_loan {
-    std::shared_ptr<redisContext> context;
-    milliseconds timeout{0};  ///< The timeout for a round trip.
-};
-
-/// The lowest layer of the basic tier, which is an owned_pool, an application_pool or a borrowed_context.
-class context_source {
-public:
-    virtual ~context_source() = default;
-
-    /// Returns a context that is ready for a request. A failure is never in doubt, because nothing has been sent.
-    [[nodiscard]] virtual context_loan take() = 0;
-
-    /// Makes sure that the next context is a new one, if giving back a failed context has not done that already.
-    virtual void discard_all() {}
-
-    /// Returns whether the application also uses the contexts, and so may have left replies unread.
-    [[nodiscard]] virtual bool is_lent() const noexcept = 0;
-
-    /// Returns whether a failed context is replaced.
-    [[nodiscard]] virtual bool can_reconnect() const noexcept { return true; }
-
-    /// Returns whether a request cannot collide with the application's own use of a context.
-    [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
-};
 
 /// The condition on which threads wait for a context, in the order of their arrival. With a plain condition variable, a
 /// busy thread could keep a context to itself until the leases of the others expire. The caller's mutex guards it.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <tranca/basic/connection.hpp>
+#include <tranca/detail/basic/random_token.hpp>
 #include <tranca/detail/common/lease_margin.hpp>
 #include <tranca/detail/common/ownership.hpp>
 

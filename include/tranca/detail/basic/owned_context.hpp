@@ -1,7 +1,5 @@
 #pragma once
 
-// Opens the contexts that a basic::connection owns.
-
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -9,19 +7,11 @@
 #include <vector>
 
 #include <tranca/basic/options.hpp>
-#include <tranca/detail/basic/fifo_condition.hpp>
 #include <tranca/detail/basic/tcp_connect.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
-
-/// The reason for opening a context, which decides where it may lead.
-enum class purpose {
-    first,        ///< No context is open, and none has failed.
-    replacement,  ///< No context is open, because of a failure.
-    addition,     ///< Other contexts are open, so this one has to reach the same server.
-};
 
 /// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
 inline void validate(const basic::connection_options& options) {
@@ -49,7 +39,7 @@ inline void check_pong(const basic::reply& pong) {
 
 /// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A full
 /// server accepts a connection before it rejects it, which would fail a request that another context could have served.
-inline void handshake(redisContext& context, const basic::connection_options& options, bool must_test) try {
+inline void handshake(redisContext& context, const basic::connection_options& options, bool must_test) {
     const auto database = std::to_string(options.database);
     std::vector<command_words> commands;
     if (!options.user.empty()) commands.push_back({"AUTH", options.user, options.password});
@@ -58,19 +48,21 @@ inline void handshake(redisContext& context, const basic::connection_options& op
     if (commands.empty() && must_test) commands.push_back({"PING"});
     if (commands.empty()) return;
 
-    const auto replies = round_trip(context, commands, options.command_timeout);
-    for (std::size_t i = 0; i < replies.size(); ++i) {
-        if (!replies[i].is_error()) continue;
-        const auto name = commands[i].front();
-        const auto message = replies[i].text();
-        if (name == "PING") return check_pong(replies[i]);
-        if (name == "SELECT") throw to_error(message);
-        // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
-        const auto first_word = printable(message.substr(0, message.find(' ')));
-        throw error(classify_error_reply(message), "AUTH failed with " + first_word);
+    try {
+        const auto replies = round_trip(context, commands, options.command_timeout);
+        for (std::size_t i = 0; i < replies.size(); ++i) {
+            if (!replies[i].is_error()) continue;
+            const auto name = commands[i].front();
+            const auto message = replies[i].text();
+            if (name == "PING") return check_pong(replies[i]);
+            if (name == "SELECT") throw to_error(message);
+            // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
+            const auto first_word = printable(message.substr(0, message.find(' ')));
+            throw error(classify_error_reply(message), "AUTH failed with " + first_word);
+        }
+    } catch (const error& failure) {
+        throw with_effect(failure, effect::none);  // The caller's command has not been sent.
     }
-} catch (const error& failure) {
-    throw with_effect(failure, effect::none);  // The caller's command has not been sent.
 }
 
 /// Takes ownership of the context that `connect` returns, and sets its socket options.
@@ -87,64 +79,88 @@ template <class Connect>
     return context;
 }
 
-/// Returns the addresses to try, in the order of the resolver. Unless a failure has come in between, the previous address
-/// goes first, so that an idle timeout does not move the connection.
-[[nodiscard]] inline std::vector<os::numeric_address> addresses_for(const basic::connection_options& options,
-                                                                    purpose why, const os::numeric_address& previous) {
-    if (!options.unix_socket.empty()) return {};
-    if (why == purpose::addition) return {previous};
+/// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among them.
+[[nodiscard]] inline std::vector<os::numeric_address> resolve(const basic::connection_options& options,
+                                                              const os::numeric_address& preferred) {
     const auto answer = os::look_up(options.host, options.port);
     auto addresses = os::ipv4_first(answer);
     if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + answer.reason);
-    const auto found = std::find(addresses.begin(), addresses.end(), previous);
-    if (found != addresses.end() && why == purpose::first) std::rotate(addresses.begin(), found, addresses.end());
+    const auto found = std::find(addresses.begin(), addresses.end(), preferred);
+    std::rotate(addresses.begin(), found, addresses.end());
     return addresses;
 }
 
-/// Connects to a Unix socket, or else to one of `addresses`, which it stores in `address`.
-[[nodiscard]] inline context_ptr connect_to(const basic::connection_options& options,
-                                            const std::vector<os::numeric_address>& addresses,
-                                            os::numeric_address& address) {
-    const bool is_tcp = options.unix_socket.empty();
-    const auto server = printable(is_tcp ? options.host + ':' + std::to_string(options.port) : options.unix_socket);
-    const auto connect = [&] {
-        if (is_tcp) return connect_tcp(addresses, options.connect_timeout, server, address);
-        return context_ptr{
-            ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), os::to_timeval(options.connect_timeout))};
-    };
-    auto context = adopt(connect, server);
-    ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout));
-    return context;
-}
+/// A context that a basic::connection has opened for itself.
+class owned_context {
+public:
+    /// Connects and logs in as `options` describe.
+    ///
+    /// @param previous The address of the previous context, or an empty one to start afresh.
+    /// @param is_addition Whether other contexts are open, so that this one has to use their address.
+    owned_context(const basic::connection_options& options, const os::numeric_address& previous, bool is_addition)
+        : timeout_(options.command_timeout) {
+        if (!options.unix_socket.empty()) connect_to_socket(options);
+        else if (is_addition) connect_to_host(options, {previous});
+        else connect_to_host(options, resolve(options, previous));
+        ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
+        handshake(*context_, options, is_addition);
+    }
 
-/// Opens a context as `options` describe. `address` is that of the previous one, and is updated.
-[[nodiscard]] inline context_loan open_context(const basic::connection_options& options, purpose why,
-                                               os::numeric_address& address) {
-    auto context = connect_to(options, addresses_for(options, why, address), address);
-    handshake(*context, options, why == purpose::addition);
-    return {std::move(context), options.command_timeout};
-}
+    /// Calls the application's factory, and gives its context the default timeout unless it has one.
+    owned_context(const std::function<redisContext*()>& factory, bool is_addition)
+        : context_(adopt([&] { return call(factory); }, "the context factory")),
+          timeout_(os::receive_timeout(context_->fd)) {
+        if (timeout_ == milliseconds::zero()) {
+            timeout_ = basic::default_timeout;
+            ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
+        }
+        basic::connection_options without_login;
+        without_login.command_timeout = timeout_;
+        handshake(*context_, without_login, is_addition);
+    }
 
-/// Opens a context with the application's factory, and gives it the default timeout unless it has one.
-[[nodiscard]] inline context_loan open_context(const std::function<redisContext*()>& factory, purpose why) {
-    const auto connect = [&] {
+    /// Returns one reply per command. If it throws, has_failed() is true.
+    [[nodiscard]] std::vector<basic::reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
+        auto replies = round_trip(*context_, commands, timeout_, undo);
+        invalidate_if_demoted(*context_, commands, replies);
+        return replies;
+    }
+
+    [[nodiscard]] bool has_failed() const noexcept { return context_->err != 0; }
+    [[nodiscard]] bool is_closed_by_peer() const noexcept { return os::is_closed_by_peer(context_->fd); }
+    [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
+
+    /// Returns the server's address, which is empty for a Unix socket or a factory.
+    [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
+
+private:
+    void connect_to_socket(const basic::connection_options& options) {
+        const auto timeout = os::to_timeval(options.connect_timeout);
+        const auto connect = [&] { return ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout); };
+        context_ = adopt(connect, printable(options.unix_socket));
+    }
+
+    void connect_to_host(const basic::connection_options& options, const std::vector<os::numeric_address>& addresses) {
+        const auto server = printable(options.host + ':' + std::to_string(options.port));
+        const auto connect = [&] { return connect_tcp(addresses, options.connect_timeout, server, address_); };
+        context_ = adopt(connect, server);
+    }
+
+    static redisContext* call(const std::function<redisContext*()>& factory) {
+        const os::sigpipe_guard no_sigpipe{os::no_socket};  // The factory may send a handshake.
         try {
-            const os::sigpipe_guard no_sigpipe{os::no_socket};  // The factory may send a handshake.
             return factory();
         } catch (const error& failure) {
             throw with_effect(failure, effect::none);
         } catch (const std::exception& failure) {
             throw error(errc::connect_failed, "the context factory: " + printable(failure.what(), 500));
         }
-    };
-    auto context = adopt(connect, "the context factory");
-    basic::connection_options options;
-    const auto own_timeout = os::receive_timeout(context->fd);
-    if (own_timeout > milliseconds::zero()) options.command_timeout = own_timeout;
-    else ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout));
-    handshake(*context, options, why == purpose::addition);
-    return {std::move(context), options.command_timeout};
-}
+    }
+
+    context_ptr context_;
+    milliseconds timeout_;
+    os::numeric_address address_;
+};
 
 }  // namespace detail::hiredis
 }  // namespace TRANCA_ABI

@@ -3,44 +3,52 @@
 #include <cassert>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include <tranca/detail/basic/fifo_condition.hpp>
 #include <tranca/detail/basic/owned_context.hpp>
 #include <tranca/detail/basic/process_local.hpp>
+#include <tranca/detail/basic/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The contexts that a connection owns. They are opened on demand, one at a time, and the most recent one is reused.
+/// The session of a connection that owns its contexts. They are opened on demand, one at a time, and the most recent one
+/// is reused.
 ///
-/// The contexts of one *generation* all lead to the same server. When one of them fails, the others are probably stale
+/// The contexts of one *generation* all have the same address. When one of them fails, the others are probably stale
 /// too, so the pool closes them and starts a new generation.
-class owned_pool final : public context_source {
+class owned_pool final : public session {
 public:
-    /// Opens a context. `address` is that of the previous one, and is updated.
-    using opener = std::function<context_loan(hiredis::purpose, os::numeric_address& address)>;
-
-    /// `timeout` limits the wait for a context, until the first one has been opened and its own timeout is known.
-    owned_pool(opener open, int max_size, milliseconds timeout)
-        : open_(std::move(open)), max_size_(max_size), initial_timeout_(timeout) {
-        if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
+    explicit owned_pool(const basic::connection_options& options)
+        : owned_pool(options.max_connections, options.command_timeout) {
+        hiredis::validate(options);
+        open_ = [options](const os::numeric_address& previous, bool is_addition) {
+            return hiredis::owned_context{options, previous, is_addition};
+        };
     }
 
-    context_loan take() override {
+    owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, basic::default_timeout) {
+        if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
+        open_ = [factory = std::move(factory)](const os::numeric_address& /*previous*/, bool is_addition) {
+            return hiredis::owned_context{factory, is_addition};
+        };
+    }
+
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                       const hiredis::undo_command& undo) override {
         for (;;) {
-            const auto use = std::make_shared<request>(state_.get());
-            const bool is_reused = lend(*use);
-            use->is_closed = is_reused && os::is_closed_by_peer(use->loan.context->fd);
-            if (!use->is_closed) return {{use, use->loan.context.get()}, use->loan.timeout};
+            request use{state_.get()};
+            const bool is_reused = lend(use);
+            use.is_closed = is_reused && use.context->is_closed_by_peer();
+            if (!use.is_closed) return use.context->run(commands, undo);
         }
     }
 
-    bool is_lent() const noexcept override { return false; }
     bool is_thread_safe() const noexcept override { return true; }
 
 private:
@@ -48,7 +56,7 @@ private:
     static constexpr std::chrono::seconds pause_after_refusal{1};
 
     struct idle_context {
-        context_loan loan;
+        hiredis::owned_context context;
         clock::time_point since;
     };
 
@@ -57,15 +65,13 @@ private:
         fifo_condition available;
         std::optional<milliseconds> timeout;
         int in_use = 0;  // The contexts on loan, of any generation.
+        bool is_opening = false;
 
         unsigned generation = 0;
         int generation_size = 0;
+        os::numeric_address address;    // Outlasts the contexts, so that an idle timeout does not change the server.
         std::deque<idle_context> idle;  // The most recently used one is last.
-        bool has_failed = false;        // The last generation has ended with a failure, or could not be started.
         clock::time_point refused_until = (clock::time_point::min)();
-
-        bool is_opening = false;
-        os::numeric_address address;  // Belongs to the thread that is opening a context.
     };
 
     // One use of the pool, from the start of the wait until the context is given back.
@@ -73,21 +79,26 @@ private:
         explicit request(state& current) : pool(current) {}
         ~request() {
             const std::lock_guard lock{pool.mutex};
-            if (loan.context) give_back(*this);
+            if (context) give_back(*this);
             pool.available.notify();
         }
 
         state& pool;
-        context_loan loan;
+        std::optional<hiredis::owned_context> context;
         unsigned generation = 0;
         bool is_closed = false;  // By the server, which says nothing about the other contexts or the address.
     };
+
+    // `timeout` limits the wait for a context, until the first one has been opened and its own timeout is known.
+    owned_pool(int max_size, milliseconds timeout) : max_size_(max_size), initial_timeout_(timeout) {
+        if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
+    }
 
     // Gives the request a context, and returns whether that has been used before.
     bool lend(request& use) const {
         auto& pool = use.pool;
         std::unique_lock lock{pool.mutex};
-        while (!use.loan.context) {
+        while (!use.context) {
             const auto timeout = pool.timeout.value_or(initial_timeout_);
             pool.available.wait(lock, timeout, [&] { return !pool.idle.empty() || may_open(pool); });
             if (!pool.idle.empty()) {
@@ -108,7 +119,7 @@ private:
 
     static void take_idle(request& use) noexcept {
         auto& pool = use.pool;
-        use.loan = std::move(pool.idle.back().loan);
+        use.context = std::move(pool.idle.back().context);
         use.generation = pool.generation;
         pool.idle.pop_back();
         ++pool.in_use;
@@ -118,15 +129,14 @@ private:
     void open(request& use, std::unique_lock<std::mutex>& lock) const {
         auto& pool = use.pool;
         assert(pool.idle.empty());
-        auto why = pool.has_failed ? hiredis::purpose::replacement : hiredis::purpose::first;
-        if (pool.generation_size > 0) why = hiredis::purpose::addition;
+        const bool is_addition = pool.generation_size > 0;
         use.generation = pool.generation;
         const auto start = clock::now();
         try {
-            use.loan = open_unlocked(pool, why, lock);
+            use.context = open_unlocked(pool, is_addition, lock);
         } catch (const error&) {
-            if (why != hiredis::purpose::addition) {
-                pool.has_failed = true;
+            if (!is_addition) {
+                pool.address = {};
                 throw;
             }
             const bool is_outage = use.generation != pool.generation;  // An open context has failed as well.
@@ -136,24 +146,25 @@ private:
             return;
         }
         ++pool.in_use;
-        pool.timeout = use.loan.timeout;
+        pool.timeout = use.context->timeout();
         if (use.generation != pool.generation) return;
         ++pool.generation_size;
-        pool.has_failed = false;
+        pool.address = use.context->address();
     }
 
-    context_loan open_unlocked(state& pool, hiredis::purpose why, std::unique_lock<std::mutex>& lock) const {
+    hiredis::owned_context open_unlocked(state& pool, bool is_addition, std::unique_lock<std::mutex>& lock) const {
         const auto finish = [&] {
             lock.lock();
             pool.is_opening = false;
             pool.available.notify();
         };
+        const auto previous = pool.address;
         pool.is_opening = true;
         lock.unlock();
         try {
-            auto loan = open_(why, pool.address);
+            auto context = open_(previous, is_addition);
             finish();
-            return loan;
+            return context;
         } catch (...) {
             finish();
             throw;
@@ -162,10 +173,10 @@ private:
 
     static void give_back(request& use) noexcept {
         auto& pool = use.pool;
-        auto loan = std::move(use.loan);
+        auto context = std::move(*use.context);
         --pool.in_use;
         if (use.generation != pool.generation) return;
-        if (loan.context->err != 0) return start_generation(pool);
+        if (context.has_failed()) return start_generation(pool);
         if (use.is_closed) {
             --pool.generation_size;
             return;
@@ -177,7 +188,7 @@ private:
             --pool.generation_size;
         }
         try {
-            pool.idle.push_back({std::move(loan), now});
+            pool.idle.push_back({std::move(context), now});
         } catch (const std::bad_alloc&) {
             --pool.generation_size;
         }
@@ -187,11 +198,11 @@ private:
         ++pool.generation;
         pool.generation_size = 0;
         pool.idle.clear();
-        pool.has_failed = true;
+        pool.address = {};
         pool.refused_until = (clock::time_point::min)();
     }
 
-    const opener open_;
+    std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
     const int max_size_;
     const milliseconds initial_timeout_;
     process_local<state> state_;

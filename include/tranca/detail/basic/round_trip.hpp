@@ -6,8 +6,6 @@
 // connection, and restarts its timeout after every signal.
 
 #include <algorithm>
-#include <atomic>
-#include <cstdint>
 #include <cstdio>
 #include <functional>
 #include <memory>
@@ -19,7 +17,6 @@
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/detail/common/error_reply.hpp>
 #include <tranca/detail/system/blocking_socket.hpp>
-#include <tranca/detail/system/process_identity.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -173,25 +170,14 @@ inline void send_without_waiting(redisContext& context, const arguments& command
     throw;
 }
 
-/// Performs a round trip on a context that the application also uses. An unread "OK" to one of the application's
-/// commands would look like a granted lock, so a leading ECHO proves that the replies after it are ours.
-[[nodiscard]] inline std::vector<basic::reply> verified_round_trip(redisContext& context,
-                                                                   std::vector<command_words> commands,
-                                                                   milliseconds timeout, const undo_command& undo) {
-    static std::atomic<std::uint64_t> request_count{0};
-    const auto marker = "tranca:" + std::to_string(os::cached_process_id()) + ':' + std::to_string(++request_count);
-    commands.insert(commands.begin(), command_words{"ECHO", marker});
-    auto replies = round_trip(context, commands, timeout, undo);
-
-    const auto& echo = replies.front();
-    if (echo.native_handle().type != REDIS_REPLY_STRING || echo.text() != marker) {
-        invalidate(context);  // Even an error reply might belong to the application.
-        if (echo.is_error()) throw to_error(echo.text(), effect::in_doubt);
-        throw error(errc::invalid_argument, "the redisContext had unread replies or an open transaction",
-                    effect::in_doubt);
+/// Invalidates the context after an error such as READONLY, because a new connection may reach the new master.
+inline void invalidate_if_demoted(redisContext& context, const std::vector<command_words>& commands,
+                                  const std::vector<basic::reply>& replies) {
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+        if (!replies[i].is_error()) continue;
+        const auto failure = error_from_reply(replies[i].text(), runs_a_script(commands[i].front()));
+        if (remedy_for(failure.reason()) == remedy::reconnect) invalidate(context);
     }
-    replies.erase(replies.begin());
-    return replies;
 }
 
 }  // namespace detail::hiredis

@@ -8,6 +8,7 @@
 
 #include <tranca/detail/common/commands.hpp>
 #include <tranca/detail/common/error_table.hpp>
+#include <tranca/detail/common/parsing.hpp>
 #include <tranca/detail/common/strings.hpp>
 #include <tranca/error.hpp>
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/common/commands.hpp>
+#include <tranca/detail/common/command_arguments.hpp>
 #include <tranca/detail/common/error_reply.hpp>
 #include <tranca/error.hpp>
 

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/common/commands.hpp>
+#include <tranca/detail/common/command_arguments.hpp>
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 

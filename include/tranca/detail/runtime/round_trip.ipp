@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/round_trip.hpp>
 
+#include <tranca/detail/common/command_arguments.hpp>
+
 namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;

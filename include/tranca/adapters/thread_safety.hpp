@@ -1,0 +1,20 @@
+#pragma once
+
+/// @file
+/// An option that pool_adapter() and function_adapter() share.
+
+#include <tranca/version.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Tells an adapter whether the application's pool or client may be used by several threads at once.
+enum class thread_safety {
+    single_threaded,  ///< A renewing_guard is rejected, because its thread would collide with the application's.
+    thread_safe,      ///< Any thread may make a request at any time.
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca
