@@ -163,6 +163,41 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
+// The server closes the connection after the first megabyte, and so between two writes.
+TEST_F(BasicConnection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
+    redis_server strict;
+    strict.checked_command({"CONFIG", "SET", "client-query-buffer-limit", "1048576"});
+    child_process child{[&] {
+        std::signal(SIGPIPE, SIG_DFL);
+        basic::connection direct{options_for(strict.unix_socket())};
+        basic::connection made{[&] { return ::redisConnectUnix(strict.unix_socket().path.c_str()); }};
+        const std::string value(8'000'000, 'x');
+        for (auto* const through : {&direct, &made})
+            EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return through->command({"SET", "a", value}); }));
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+TEST_F(BasicConnection, SendsALargeRequestDespiteSignals) {
+    std::string value;
+    for (int i = 0; i < 1'000'000; ++i)
+        value += std::to_string(i);
+    basic::connection direct{options_for(server.unix_socket())};
+    const signal_storm storm;
+    EXPECT_TRUE(direct.command({"ECHO", value}).text() == value);
+}
+
+TEST_F(BasicConnection, TimesOutWhileSendingALargeRequest) {
+    basic::connection direct{options_for(server.unix_socket(), 300ms)};
+    direct.connect();
+    const auto silence = frozen(server);
+    const auto failure = error_of([&] { return direct.command({"SET", "a", std::string(8'000'000, 'x')}); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_THAT(failure.what(), HasSubstr("sending"));
+}
+
+TEST_F(BasicConnection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
+
 TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
     basic::connection own{options_for(proxy.where(), 300ms)};
     own.connect();

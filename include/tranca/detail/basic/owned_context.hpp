@@ -90,7 +90,8 @@ template <class Connect>
     return addresses;
 }
 
-/// A context that a basic::connection has opened for itself.
+/// A context that a basic::connection has opened for itself. It is never handed out, so nobody can start TLS on one that
+/// this class has connected without it.
 class owned_context {
 public:
     /// Connects and logs in as `options` describe.
@@ -98,7 +99,7 @@ public:
     /// @param previous The address of the previous context, or an empty one to start afresh.
     /// @param is_addition Whether other contexts are open, so that this one has to use their address.
     owned_context(const basic::connection_options& options, const os::numeric_address& previous, bool is_addition)
-        : timeout_(options.command_timeout) {
+        : timeout_(options.command_timeout), path_(write_path::socket) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
@@ -121,7 +122,7 @@ public:
 
     /// Returns one reply per command. If it throws, has_failed() is true.
     [[nodiscard]] std::vector<basic::reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
-        auto replies = round_trip(*context_, commands, timeout_, undo);
+        auto replies = round_trip(*context_, commands, timeout_, undo, path_);
         invalidate_if_demoted(*context_, commands, replies);
         return replies;
     }
@@ -159,6 +160,7 @@ private:
 
     context_ptr context_;
     milliseconds timeout_;
+    write_path path_ = write_path::hiredis;
     os::numeric_address address_;
 };
 

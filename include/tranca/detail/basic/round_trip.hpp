@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,12 @@ namespace detail::hiredis {
 
 /// Returns the command that takes back a request, for a server that may still run it after its timeout. May be empty.
 using undo_command = std::function<arguments()>;
+
+/// The ways of writing to a context.
+enum class write_path {
+    hiredis,  ///< Works for any context, but SIGPIPE has to be blocked, which takes two system calls on Linux.
+    socket,   ///< Bypasses hiredis, and with it TLS. Only owned_context can know that a context does not use that.
+};
 
 struct context_deleter {
     void operator()(redisContext* context) const noexcept { ::redisFree(context); }
@@ -82,17 +89,37 @@ inline void check(const redisContext& context, int status) {
     return failure.temporary() || failure.reason() == errc::authentication;
 }
 
-inline void append(redisContext& context, const command_words& command) {
-    std::vector<const char*> data(command.size());
-    std::vector<std::size_t> sizes(command.size());
-    for (std::size_t i = 0; i < command.size(); ++i) {
-        data[i] = command[i].empty() ? "" : command[i].data();
-        sizes[i] = command[i].size();
+/// Returns the bytes of a request.
+[[nodiscard]] inline std::string encode(const std::vector<command_words>& commands) {
+    std::string request;
+    for (const auto& command : commands) {
+        std::vector<const char*> data(command.size());
+        std::vector<std::size_t> sizes(command.size());
+        for (std::size_t i = 0; i < command.size(); ++i) {
+            data[i] = command[i].empty() ? "" : command[i].data();
+            sizes[i] = command[i].size();
+        }
+        char* bytes = nullptr;
+        const auto size = ::redisFormatCommandArgv(&bytes, static_cast<int>(data.size()), data.data(), sizes.data());
+        const std::unique_ptr<char, decltype(&::redisFreeCommand)> owner{bytes, ::redisFreeCommand};
+        if (size < 0) throw error(errc::no_resources, "cannot format a command");
+        request.append(bytes, static_cast<std::size_t>(size));
     }
-    check(context, ::redisAppendCommandArgv(&context, static_cast<int>(data.size()), data.data(), sizes.data()));
+    return request;
 }
 
-inline void flush(redisContext& context, clock::time_point deadline) {
+inline void write_to_socket(const redisContext& context, std::string_view request, clock::time_point deadline) {
+    for (;;) {
+        const auto failure = os::send_without_sigpipe(context.fd, request);
+        if (request.empty()) return;
+        if (failure && failure != std::errc::timed_out)
+            throw error(errc::connection_lost, failure.message(), effect::in_doubt);
+        if (failure || clock::now() >= deadline) throw error(errc::timeout, "sending a request", effect::in_doubt);
+    }
+}
+
+inline void write_through_hiredis(redisContext& context, std::string_view request, clock::time_point deadline) {
+    check(context, ::redisAppendFormattedCommand(&context, request.data(), request.size()));
     for (int is_done = 0;;) {
         check(context, ::redisBufferWrite(&context, &is_done));
         if (is_done != 0) return;
@@ -131,31 +158,21 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 /// Writes a short command if that cannot block, and ignores any failure.
 inline void send_without_waiting(redisContext& context, const arguments& command) {
     constexpr std::size_t max_size = 2'000;  // A writable socket has at least this much room.
-    std::size_t size = 0;
-    for (const auto& word : command)
-        size += word.size();
-    if (size > max_size || context.err != 0 || !os::is_writable(context.fd)) return;
-    append(context, words_of(command));
+    const auto request = encode({words_of(command)});
+    if (request.size() > max_size || context.err != 0 || !os::is_writable(context.fd)) return;
+    const os::sigpipe_guard no_sigpipe{context.fd};
+    ::redisAppendFormattedCommand(&context, request.data(), request.size());
     ::redisBufferWrite(&context, nullptr);
 }
 
-/// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
-///
-/// If the replies time out, `undo` follows the commands on the same socket, so that a stalled server runs it right after
-/// them. Another connection might not even get past AUTH.
-[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
-                                                          const std::vector<command_words>& commands,
-                                                          milliseconds timeout, const undo_command& undo = {}) try {
-    os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
-    const auto deadline = deadline_after(timeout);
-    for (const auto& each : commands)
-        append(context, each);
-    flush(context, deadline);
-
+/// Waits for `count` replies. If they time out, `undo` follows the commands on the same socket, so that a stalled server
+/// runs it right after them. Another connection might not even get past AUTH.
+[[nodiscard]] inline std::vector<basic::reply> receive_all(redisContext& context, std::size_t count,
+                                                           clock::time_point deadline, const undo_command& undo) {
     std::vector<basic::reply> replies;
-    replies.reserve(commands.size());
+    replies.reserve(count);
     try {
-        while (replies.size() < commands.size()) {
+        while (replies.size() < count) {
             const auto& next = replies.emplace_back(receive(context, deadline));
             if (next.is_error() && rejects_connection(next.text())) throw error_from_reply(next.text());
         }
@@ -163,11 +180,27 @@ inline void send_without_waiting(redisContext& context, const arguments& command
         if (undo && failure.reason() == errc::timeout) send_without_waiting(context, undo());
         throw;
     }
-    no_sigpipe.note_success();
     return replies;
-} catch (...) {
-    invalidate(context);
-    throw;
+}
+
+/// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
+[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
+                                                          const std::vector<command_words>& commands,
+                                                          milliseconds timeout, const undo_command& undo = {},
+                                                          write_path path = write_path::hiredis) {
+    std::optional<os::sigpipe_guard> no_sigpipe;  // Also covers the replies, because with TLS, reading may write.
+    if (path == write_path::hiredis) no_sigpipe.emplace(context.fd);
+    try {
+        const auto deadline = deadline_after(timeout);
+        if (path == write_path::socket) write_to_socket(context, encode(commands), deadline);
+        else write_through_hiredis(context, encode(commands), deadline);
+        auto replies = receive_all(context, commands.size(), deadline, undo);
+        if (no_sigpipe) no_sigpipe->note_success();
+        return replies;
+    } catch (...) {
+        invalidate(context);
+        throw;
+    }
 }
 
 /// Invalidates the context after an error such as READONLY, because a new connection may reach the new master.

@@ -11,13 +11,14 @@
 #include <sys/time.h>
 #endif
 
-#include <array>
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -214,6 +215,27 @@ private:
 };
 
 #endif
+
+/// Writes to a blocking socket without raising SIGPIPE, and removes what was written from `bytes`. Returns the failure, if
+/// any. A signal is none, and the socket's own timeout is std::errc::timed_out.
+[[nodiscard]] inline std::error_code send_without_sigpipe(socket_handle socket, std::string_view& bytes) noexcept {
+    const auto timed_out = std::make_error_code(std::errc::timed_out);
+#ifdef _WIN32
+    const auto size = (std::min)(bytes.size(), std::size_t{1} << 30);
+    const auto sent = ::send(socket, bytes.data(), static_cast<int>(size), 0);
+    const int code = ::WSAGetLastError();
+    if (sent < 0) return code == WSAETIMEDOUT ? timed_out : std::error_code{code, std::system_category()};
+#else
+#ifdef SO_NOSIGPIPE  // Older versions of macOS ignore MSG_NOSIGNAL.
+    const sigpipe_guard no_sigpipe{socket};
+#endif
+    const auto sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno == EINTR) return {};
+    if (sent < 0) return has_socket_timed_out() ? timed_out : std::error_code{errno, std::generic_category()};
+#endif
+    bytes.remove_prefix(static_cast<std::size_t>(sent));
+    return {};
+}
 
 }  // namespace detail::os
 }  // namespace TRANCA_ABI
