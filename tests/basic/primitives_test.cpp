@@ -238,6 +238,14 @@ TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
     EXPECT_TRUE(this->is_free());
 }
 
+TYPED_TEST(Primitive, IsNotBusyBecauseOfItsOwnUnconfirmedRelease) {
+    auto held = this->lock.acquire();
+    auto rejecting_writes = disk_error(this->server);
+    held = {};
+    rejecting_writes.end();
+    EXPECT_FALSE(this->lock.try_acquire().empty());
+}
+
 TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
     const auto context = plain_context(this->proxy.where());
     basic::connection borrowed{basic::context_adapter{*context}};

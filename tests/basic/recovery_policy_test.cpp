@@ -62,6 +62,7 @@ TEST(RecoveryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
 
 TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
     wait_policy policy{{1ms, 50ms}, true, true};
+    policy.on_busy();
     policy.on_failure(doubtful(errc::timeout));
     for (int attempt = 0; attempt < 10; ++attempt) {
         static_cast<void>(policy.next_pause(1min, 1h));
@@ -70,14 +71,16 @@ TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
     EXPECT_GE(policy.next_pause(1min, 1h), 500ms);
     EXPECT_TRUE(error_of([&] { return policy.next_pause(1min, 0ms); }).in_doubt());
 
-    policy.on_answer();
+    policy.on_busy();
     EXPECT_LE(policy.next_pause(1min, 1h), 50ms);
     EXPECT_EQ(policy.next_pause(1min, 0ms), std::nullopt);
 }
 
 TEST(WaitPolicy, EndsAWaitThatCannotSucceed) {
     const auto ends_wait = [](bool can_reconnect, bool has_ttl, const error& failure) {
-        return thrown_by([&] { wait_policy{{1ms, 50ms}, can_reconnect, has_ttl}.on_failure(failure); }).has_value();
+        wait_policy policy{{1ms, 50ms}, can_reconnect, has_ttl};
+        policy.on_busy();
+        return thrown_by([&] { policy.on_failure(failure); }).has_value();
     };
     EXPECT_TRUE(ends_wait(true, true, unsent(errc::authentication)));
     EXPECT_TRUE(ends_wait(false, true, doubtful(errc::connection_lost)));

@@ -220,6 +220,13 @@ TEST_F(HelperLock, FailsAnAttemptThatOutlastsItsTtl) {
     EXPECT_EQ(permits.available(), 1);
 }
 
+TEST_F(HelperLock, FailsAnAttemptWhosePermitExpiresDuringItsRelease) {
+    const guarded_semaphore permits{proxied, "thing", 1, {500ms}};
+    permits.acquire().release();
+    proxy.delay_replies(600ms, matching_regex("^EVAL[^]* lock:thing"));
+    EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return permits.try_acquire(); }));
+}
+
 TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
     raw.set("lock:thing", "another", 1s);
     EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());

@@ -27,7 +27,7 @@ struct never_stop {
 
 namespace basic {
 
-/// The base class of all basic primitives. Each of them implements one attempt, try_claim(), and this class adds
+/// The base class of all basic primitives. Each of them implements its algorithm in try_claim(), and this class adds
 /// waiting, error handling and the guard.
 ///
 /// Waiting clients poll, more rarely as time goes on, so they are not served in FIFO order. A busy lock is reported as an
@@ -63,7 +63,13 @@ public:
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
-    guard try_acquire() const { return checked_attempt(true); }
+    guard try_acquire() const {
+        try {
+            return attempt(true);
+        } catch (const error& failure) {
+            throw store_->cannot("acquire", failure);
+        }
+    }
 
     /// Makes an attempt, and repeats it until it succeeds or `wait` has passed.
     ///
@@ -85,23 +91,22 @@ public:
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Clock, class Duration, class Stop = detail::never_stop>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
-        if (stop.stop_requested()) return {};
         const auto start = clock::now();
-        guard held = checked_attempt(false);
         detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
-        while (held.empty() && !stop.stop_requested()) {
+        while (!stop.stop_requested()) {
+            try {
+                guard held = attempt(false);
+                if (!held.empty()) return held;
+                waiting.on_busy();
+            } catch (const error& failure) {
+                waiting.on_failure(store_->cannot("acquire", failure));
+            }
+            if (stop.stop_requested()) break;
             const auto pause = waiting.next_pause(clock::now() - start, detail::time_left_until(deadline));
             if (!pause) break;
             sleep_unless_stopped(*pause, stop);
-            if (stop.stop_requested()) break;
-            try {
-                held = checked_attempt(false);
-                waiting.on_answer();
-            } catch (const error& failure) {
-                waiting.on_failure(failure);
-            }
         }
-        return held;
+        return {};
     }
 
     /// Releases a lock that any thread or process has detached from its guard. Takes one round trip.
@@ -140,23 +145,60 @@ protected:
 
     [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
 
-    /// Calls try_claim() through the recovery layer, and wraps its result in a guard.
-    guard claim() const try {
+    /// Makes one attempt, and returns an empty guard if the lock is busy. `may_wait` is for guarded_semaphore, which
+    /// takes its helper lock around this function, and may wait briefly for that.
+    virtual guard attempt(bool /*may_wait*/) const {
         check_permissions();
-        const auto how = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
-        return store_->recover(how, [this] { return claim_once(); });
-    } catch (const error& failure) {
-        if (failure.reason() == errc::timeout || !store_->unconfirmed().empty()) throw;
-        throw detail::with_effect(failure, effect::none);  // Its cleanup has been confirmed.
+        const auto kind = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
+        auto recovery = store_->begin(kind);
+        bool has_second_chance = true;
+        for (;;) {
+            // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts
+            // from before the request, so that it ends before the TTL.
+            const auto owner = store_->new_owner_token();
+            const auto lease_end = store_->new_lease_end();
+            const auto earlier_releases = store_->unconfirmed().finished_count();
+
+            detail::claim_requests requests{*store_, owner};
+            guard held;
+            try {
+                const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
+                if (is_granted) held = guard{store_, owner, lease_end, std::move(requests.replies)};
+            } catch (const error& failure) {
+                const bool may_be_granted = failure.in_doubt() || requests.has_begun();
+                if (may_be_granted) store_->release_later(owner);
+                const bool may_retry =
+                    recovery.on_failure(may_be_granted ? detail::with_effect(failure, effect::in_doubt) : failure);
+                if (may_retry) continue;
+                // After a timeout, the claim may still arrive later than its cleanup.
+                const bool is_cleaned_up = store_->unconfirmed().empty() && failure.reason() != errc::timeout;
+                throw detail::with_effect(failure, is_cleaned_up ? effect::none : recovery.outcome());
+            }
+            recovery.on_success();  // Repeats the unconfirmed releases.
+
+            // One of those releases may have freed the lock, or connecting may have used up the lease.
+            const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
+            if (has_second_chance && (may_be_free_now || is_expired(held))) {
+                has_second_chance = false;
+                continue;  // The destructor of `held` releases an expired lock.
+            }
+            require_unexpired(held);
+            return held;
+        }
+    }
+
+    /// Releases a new guard and throws errc::timeout if its lease has already ended.
+    static void require_unexpired(guard& held) {
+        if (!is_expired(held)) return;
+        const bool may_remain = held.release() == release_result::unknown;
+        throw error(errc::timeout, "the lease had expired by the time it was granted",
+                    may_remain ? effect::in_doubt : effect::none);
     }
     /// @endcond
 
 private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
-
-    /// Makes one attempt. `may_wait` allows a primitive to wait briefly before it can call claim().
-    virtual guard attempt(bool /*may_wait*/) const { return claim(); }
 
     template <class Stop>
     static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {
@@ -168,24 +210,6 @@ private:
         }
     }
 
-    // An attempt gets a second chance if it may have found the lock taken by an earlier one whose release has only now
-    // been confirmed, or if connecting has used up its lease.
-    guard checked_attempt(bool may_wait) const try {
-        const auto earlier_releases = store_->unconfirmed().finished_count();
-        guard held = attempt(may_wait);
-        const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
-        if (may_be_free_now || is_expired(held)) {
-            held.release();
-            held = attempt(may_wait);
-        }
-        if (!is_expired(held)) return held;
-        const bool may_remain = held.release() == release_result::unknown;
-        throw error(errc::timeout, "the lease had expired by the time it was granted",
-                    may_remain ? effect::in_doubt : effect::none);
-    } catch (const error& failure) {
-        throw store_->cannot("acquire", failure);
-    }
-
     static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
 
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
@@ -195,23 +219,6 @@ private:
         if (is_checked) return;
         store_->query([this] { return store_->release(store_->new_owner_token()); });
         is_checked = true;
-    }
-
-    guard claim_once() const {
-        detail::claim_requests requests{*store_};
-        const auto& owner = requests.owner;
-        const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
-        try {
-            const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
-            if (!is_granted) return {};
-            guard held{store_, owner, lease_end};
-            held.lease_.replies = std::move(requests.replies);
-            return held;
-        } catch (const error& failure) {
-            if (!requests.has_begun() && !failure.in_doubt()) throw;
-            store_->release_later(owner);
-            throw detail::with_effect(failure, effect::in_doubt);
-        }
     }
 
     // A command that the application's client has resent finds the lock taken by its own first execution. The book's

@@ -154,11 +154,11 @@ private:
 
     template <class Request>
     std::invoke_result_t<Request> run(const Request& request) {
-        return recovery_.run(*session_, detail::operation::application_command, request);
+        return detail::recovery{*session_, failures_, detail::operation::application_command}.run(request);
     }
 
     const std::shared_ptr<detail::session> session_;
-    detail::recovery recovery_;
+    detail::recovery_state failures_;
 };
 
 }  // namespace basic

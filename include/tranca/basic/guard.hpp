@@ -155,7 +155,7 @@ public:
             lease_.was_given_up_in_time = true;
             lease_.end = detail::os::time_with_suspensions();
         }
-        const auto found = store_->recover(detail::operation::repeatable, [this] { return send_release(); });
+        const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
         lease_.is_released = true;
 
         if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
@@ -205,12 +205,14 @@ private:
         std::optional<reply> replies;
     };
 
-    guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept
+    guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end,
+          std::optional<reply> replies = {}) noexcept
         : store_(std::move(store)) {
         lease_.owner = std::move(owner);
         lease_.end = end;
         lease_.process = detail::os::cached_process_id();
         lease_.may_release_later = true;
+        lease_.replies = std::move(replies);
     }
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases) try {

@@ -79,15 +79,20 @@ private:
 
     // Returns an empty guard if the semaphore is full, and std::nullopt if only the lock is busy.
     std::optional<guard> attempt_under_lock() const {
-        if (count_free_permits() == 0) return guard{};
+        // The count may include a permit whose release the connection repeats right after it.
+        const bool may_count_own_permit = !store().unconfirmed().empty();
+        const bool is_full = count_free_permits() == 0;
+        if (is_full && !may_count_own_permit) return guard{};
+
         guard locked = lock_.try_acquire();
         if (locked.empty()) return std::nullopt;
-        guard permit = claim();
+        guard permit = acquirable::attempt(false);
 
         // If the lock has expired in the meantime, another client may have overtaken this one.
         if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");
         const auto unlocked = locked.release();
         if (unlocked == release_result::expired || unlocked == release_result::taken) return guard{};
+        require_unexpired(permit);
         return permit;
     }
 

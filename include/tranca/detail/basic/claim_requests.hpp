@@ -11,11 +11,10 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The requests of one run of a primitive's algorithm. Each run has its own owner token, so that a delayed cleanup cannot
-/// release a later grant.
+/// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
 class claim_requests {
 public:
-    explicit claim_requests(const holder_store& store) : owner(store.new_owner_token()), store_(store) {}
+    claim_requests(const holder_store& store, const std::string& owner_token) : owner(owner_token), store_(store) {}
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
@@ -28,7 +27,7 @@ public:
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
-    const std::string owner;
+    const std::string& owner;
     std::optional<basic::reply> replies;  ///< What the algorithm has read for guard::replies().
 
 private:

@@ -45,7 +45,7 @@ return {replies, deleted == 1 and 1 or 0}
             lock_.query([this] { return lock_.redis.pipeline({command_words{"GET", lock_.key}}); });
 
         const auto script = std::string{run_commands_function}.append(check_and_run);
-        auto result = lock_.recover(operation::commit, [&] { return run(script); });
+        auto result = lock_.begin(operation::commit).run([&] { return run(script); });
         if (!result.is_nil() && result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
         return result;
     }

@@ -52,34 +52,31 @@ public:
         return terms_ ? os::time_with_suspensions() + terms_->usable : (std::chrono::nanoseconds::max)();
     }
 
-    /// Runs a lock operation through the connection's recovery layer.
-    template <class Requests>
-    auto recover(operation how, const Requests& requests) const {
-        return recovery_.run(redis, how, requests);
-    }
+    /// Begins a lock operation in the connection's recovery layer.
+    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, failures_, kind}; }
 
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Requests>
     auto query(const Requests& requests) const try {
-        return recover(operation::repeatable, requests);
+        return begin(operation::repeatable).run(requests);
     } catch (const error& failure) {
         throw with_effect(failure, effect::none);
     }
 
-    [[nodiscard]] const unconfirmed_releases& unconfirmed() const { return recovery_.releases(); }
+    [[nodiscard]] const unconfirmed_releases& unconfirmed() const { return failures_.releases.get(); }
 
     /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
     void release_later(const std::string& owner) const noexcept try {
         const auto now = os::time_with_suspensions();
         const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
-        recovery_.releases().add({release_command(owner), expiry}, now);
+        failures_.releases.get().add({release_command(owner), expiry}, now);
     } catch (...) {
         // Without memory, the lock is left to expire.
     }
 
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
     [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const try {
-        return recover(operation::repeatable, [&] {
+        return begin(operation::repeatable).run([&] {
             const auto new_end = new_lease_end();
             const auto found = extend(owner);
             return found == ownership::ours ? new_end : os::time_with_suspensions();
@@ -100,7 +97,7 @@ public:
 protected:
     holder_store(basic::connection& server, std::string_view prefix, std::string_view name,
                  std::optional<lease_terms> terms)
-        : redis(*server.session_), key(std::string{prefix}.append(name)), recovery_(server.recovery_), terms_(terms) {
+        : redis(*server.session_), key(std::string{prefix}.append(name)), failures_(server.failures_), terms_(terms) {
         constexpr std::size_t max_key_size = 1024 * 1024;
         if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
         if (key.size() > max_key_size) throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
@@ -116,7 +113,7 @@ private:
         throw;
     }
 
-    recovery& recovery_;
+    recovery_state& failures_;
     std::optional<lease_terms> terms_;  // Empty if the lease never expires.
 };
 

@@ -67,14 +67,17 @@ private:
     effect outcome_ = effect::none;
 };
 
-/// The course of a wait after its first attempt has found the lock busy. Such a wait survives an outage.
+/// The course of a wait, which survives an outage once an attempt has found the lock busy.
 class wait_policy {
 public:
     wait_policy(poll_schedule polling, bool can_reconnect, bool has_ttl)
         : polling_(polling), can_reconnect_(can_reconnect), has_ttl_(has_ttl) {}
 
-    /// Records an attempt that Redis has answered.
-    void on_answer() noexcept { outage_.reset(); }
+    /// Records an attempt that has found the lock busy.
+    void on_busy() noexcept {
+        was_busy_ = true;
+        outage_.reset();
+    }
 
     /// Records a failed attempt, and throws if it ends the wait.
     void on_failure(const error& failure) {
@@ -82,7 +85,7 @@ public:
         const auto combined = with_effect(failure, is_in_doubt ? effect::in_doubt : effect::none);
         const bool stays_broken = !can_reconnect_ && remedy_for(failure.reason()) == remedy::reconnect;
         const bool may_wait_for_itself = is_in_doubt && !has_ttl_;
-        if (!failure.temporary() || stays_broken || may_wait_for_itself) throw error{combined};
+        if (!was_busy_ || !failure.temporary() || stays_broken || may_wait_for_itself) throw error{combined};
 
         if (outage_) outage_->failure = combined;
         else outage_ = outage{combined, {milliseconds{10}, milliseconds{1'000}}};
@@ -109,6 +112,7 @@ private:
     poll_schedule polling_;
     bool can_reconnect_;
     bool has_ttl_;
+    bool was_busy_ = false;
     std::optional<outage> outage_;
 };
 
