@@ -25,8 +25,12 @@ public:
     ///
     /// @return a number from zero to limit().
     /// @throws error if Redis is unavailable or rejects a command.
-    [[nodiscard]] std::int64_t available() const try { return count_free_permits(); } catch (const error& failure) {
-        throw store().cannot("count the permits of", failure);
+    [[nodiscard]] std::int64_t available() const {
+        try {
+            return count_free_permits();
+        } catch (const error& failure) {
+            throw store().cannot("count the permits of", failure);
+        }
     }
 
 protected:

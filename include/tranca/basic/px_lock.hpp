@@ -59,13 +59,15 @@ public:
     /// @return the handle, whose guards have the results in guard::replies().
     /// @throws error with errc::invalid_argument for a command that is not known to be read-only, or if the connection
     ///     forwards with delivery::may_resend.
-    [[nodiscard]] px_lock reading(const command_list& reads) const try {
-        detail::require_reads(store(), detail::words_of(reads));
+    [[nodiscard]] px_lock reading(const command_list& reads) const {
+        try {
+            detail::require_reads(store(), detail::words_of(reads));
+        } catch (const error& failure) {
+            throw store().cannot("read under", failure);
+        }
         px_lock result = *this;
         result.reads_.insert(result.reads_.end(), reads.begin(), reads.end());
         return result;
-    } catch (const error& failure) {
-        throw store().cannot("read under", failure);
     }
 
 private:

@@ -21,15 +21,17 @@ public:
     }
 
     template <class Client>
-    basic::reply run(Client& client, std::string_view key) try {
-        return exchange(client, sw::redis::StringView{key.data(), key.size()});
-    } catch (const sw::redis::Error& failure) {
-        if (progress_ == progress::redirected && !is<sw::redis::IoError>(failure))
-            return make_error_reply("TRYAGAIN the Cluster nodes disagree about the hash slot");
-        if (is<sw::redis::RedirectionError>(failure))
-            throw error(errc::server, "a Cluster needs sw::redis::RedisCluster");
-        if (is<sw::redis::ReplyError>(failure)) return make_error_reply(failure.what());
-        throw translate(failure);
+    basic::reply run(Client& client, std::string_view key) {
+        try {
+            return exchange(client, sw::redis::StringView{key.data(), key.size()});
+        } catch (const sw::redis::Error& failure) {
+            if (progress_ == progress::redirected && !is<sw::redis::IoError>(failure))
+                return make_error_reply("TRYAGAIN the Cluster nodes disagree about the hash slot");
+            if (is<sw::redis::RedirectionError>(failure))
+                throw error(errc::server, "a Cluster needs sw::redis::RedisCluster");
+            if (is<sw::redis::ReplyError>(failure)) return make_error_reply(failure.what());
+            throw translate(failure);
+        }
     }
 
 private:
@@ -118,14 +120,17 @@ void discard_idle_connections(Client& client, std::string_view key) {
 
 /// A restart, failover or silent drop affects the whole pool, so a retry would just find the next broken connection.
 template <class Client>
-basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) try {
-    auto result = redis_plus_plus_request{words}.run(client, key);
-    if (result.is_error() && error_from_reply(result.text(), runs_a_script(words.front())).reason() == errc::read_only)
-        discard_idle_connections(client, key);
-    return result;
-} catch (const error& failure) {
-    if (failure.in_doubt()) discard_idle_connections(client, key);
-    throw;
+basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) {
+    try {
+        auto result = redis_plus_plus_request{words}.run(client, key);
+        if (!result.is_error()) return result;
+        const auto failure = error_from_reply(result.text(), runs_a_script(words.front()));
+        if (failure.reason() == errc::read_only) discard_idle_connections(client, key);
+        return result;
+    } catch (const error& failure) {
+        if (failure.in_doubt()) discard_idle_connections(client, key);
+        throw;
+    }
 }
 
 }  // namespace detail

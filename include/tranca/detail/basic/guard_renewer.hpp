@@ -147,11 +147,13 @@ private:
         }
     }
 
-    void try_to_extend() noexcept try {
-        held_.extend();
-        publish();
-    } catch (...) {
-        // The lease runs on, and the application learns of a lasting failure when it ends.
+    void try_to_extend() noexcept {
+        try {
+            held_.extend();
+            publish();
+        } catch (...) {
+            // The lease runs on, and the application learns of a lasting failure when it ends.
+        }
     }
 
     const std::shared_ptr<const holder_store> store_;

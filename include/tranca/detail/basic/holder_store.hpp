@@ -57,32 +57,38 @@ public:
 
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Requests>
-    auto query(const Requests& requests) const try {
-        return begin(operation::repeatable).run(requests);
-    } catch (const error& failure) {
-        throw with_effect(failure, effect::none);
+    auto query(const Requests& requests) const {
+        try {
+            return begin(operation::repeatable).run(requests);
+        } catch (const error& failure) {
+            throw with_effect(failure, effect::none);
+        }
     }
 
     [[nodiscard]] const unconfirmed_releases& unconfirmed() const { return failures_.releases.get(); }
 
     /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
-    void release_later(const std::string& owner) const noexcept try {
-        const auto now = os::time_with_suspensions();
-        const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
-        failures_.releases.get().add({release_command(owner), expiry}, now);
-    } catch (...) {
-        // Without memory, the lock is left to expire.
+    void release_later(const std::string& owner) const noexcept {
+        try {
+            const auto now = os::time_with_suspensions();
+            const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
+            failures_.releases.get().add({release_command(owner), expiry}, now);
+        } catch (...) {
+            // Without memory, the lock is left to expire.
+        }
     }
 
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
-    [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const try {
-        return begin(operation::repeatable).run([&] {
-            const auto new_end = new_lease_end();
-            const auto found = extend(owner);
-            return found == ownership::ours ? new_end : os::time_with_suspensions();
-        });
-    } catch (const error& failure) {
-        throw cannot("extend", failure);
+    [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const {
+        try {
+            return begin(operation::repeatable).run([&] {
+                const auto new_end = new_lease_end();
+                const auto found = extend(owner);
+                return found == ownership::ours ? new_end : os::time_with_suspensions();
+            });
+        } catch (const error& failure) {
+            throw cannot("extend", failure);
+        }
     }
 
     /// Adds `verb` and the key to the message of an error.
@@ -105,12 +111,14 @@ protected:
 
 private:
     // The scripts are so short that EVALSHA, which needs a fallback, would gain little.
-    ownership run_script(const arguments& eval) const try {
-        return to_ownership(redis.command(words_of(eval)).integer());
-    } catch (const error& failure) {
-        if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
-            return ownership::foreign;
-        throw;
+    ownership run_script(const arguments& eval) const {
+        try {
+            return to_ownership(redis.command(words_of(eval)).integer());
+        } catch (const error& failure) {
+            if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
+                return ownership::foreign;
+            throw;
+        }
     }
 
     recovery_state& failures_;
