@@ -43,6 +43,8 @@ concept owns_clients =
 /// - try_acquire() and guard::extend() wait up to quorum_options::time_limit for replies. A client's first acquire also
 ///   has to connect, and is allowed twice that time to check the server. A waiting acquire doubles the timeout whenever
 ///   it expires, up to a quarter of the TTL.
+/// - acquire() throws until a majority of the masters has replied once, for which it allows them at least
+///   endpoint::command_timeout. From then on, it keeps waiting during an outage.
 /// - Waiters queue in FIFO order on one master, on which all clients agree.
 ///
 /// **Limits**

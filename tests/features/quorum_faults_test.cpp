@@ -1,6 +1,9 @@
 // Tests quorum_mutex with dead, frozen, slow or misconfigured masters. A faulty minority is tolerated, and a faulty
 // majority causes an error instead of a hang.
+#include <deque>
+
 #include "features/quorum_fixture.hpp"
+#include "support/event_loop.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -79,7 +82,7 @@ TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
     EXPECT_LT(longest_cycle(mine), short_time);
 }
 
-// An attempt ends as soon as a majority has failed, so only its retry finds out that the last connection is broken too.
+// The two broken connections fail at different times, and the attempt needs both of their masters.
 TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     tcp_proxy near{node(1).tcp()};
     tcp_proxy distant{node(2).tcp()};
@@ -106,6 +109,96 @@ TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
                 ::testing::ContainsRegex(std::to_string(node(0).port()) + "|" + std::to_string(node(1).port())));
     EXPECT_THAT(failure.text(), HasSubstr("of 3 servers replied"));
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(2); }));
+}
+
+// The healthy masters reply only after the others have refused their connections.
+class QuorumWithoutAMajority : public quorum_fixture {
+protected:
+    QuorumWithoutAMajority() {
+        for (std::size_t i = 0; i < 5; ++i) {
+            proxies.emplace_back(node(i).tcp()).delay_replies(10ms);
+            all.push_back(proxies.back().url());
+        }
+    }
+
+    void disconnect(std::initializer_list<std::size_t> masters) {
+        for (const auto master : masters) {
+            proxies[master].refuse_connections();
+            proxies[master].reset_connections();
+        }
+    }
+
+    /// Returns the text of the error from acquire(). A wait that does not give up is stopped.
+    [[nodiscard]] static std::string error_of_acquire(const quorum_mutex& lock) {
+        std::stop_source stop;
+        auto waiter =
+            std::async(std::launch::async, [&] { return error_of([&] { return lock.acquire(stop.get_token()); }); });
+        waiter.wait_for(5s);
+        stop.request_stop();
+        return waiter.get().text();
+    }
+
+    std::deque<tcp_proxy> proxies;
+    std::vector<std::string> all;
+};
+
+TEST_F(QuorumWithoutAMajority, ThrowsUntilAMajorityHasRepliedInAnyOrder) {
+    disconnect({0, 1, 2});
+    for (std::size_t rotation = 0; rotation < all.size(); ++rotation) {
+        std::ranges::rotate(all, all.begin() + 1);
+        const quorum_clients masters{all};
+        const auto lock = masters.lock();
+        EXPECT_THAT(error_of_acquire(lock), HasSubstr("2 of 5 servers replied"));
+        EXPECT_THAT(error_of_acquire(lock), HasSubstr("2 of 5 servers replied"));
+        EXPECT_TRUE(fails_with(errc::connect_failed, "2 of 5", [&] { return lock.try_acquire(); }));
+        EXPECT_TRUE(fails_with(errc::connect_failed, "2 of 5", [&] { return lock.try_acquire_for(100ms); }));
+    }
+}
+
+TEST_F(QuorumWithoutAMajority, FailsAnAsynchronousWaitWithoutADeadline) {
+    disconnect({0, 2, 4});
+    event_loop events;
+    const quorum_clients masters{all};
+    std::exception_ptr failure;
+    async::acquire(masters.lock(), milliseconds::max(), events.executor(),
+                   [&](auto thrown, auto) { failure = thrown; });
+    ASSERT_TRUE(events.run_until(5s, [&] { return failure != nullptr; }));
+    EXPECT_TRUE(fails_with(errc::connect_failed, "2 of 5", [&] { std::rethrow_exception(failure); }));
+}
+
+TEST_F(QuorumWithoutAMajority, ThrowsIfTheMajorityHangsFromTheStart) {
+    const full_listener never_accepts;
+    all[0] = never_accepts.url();
+    proxies[2].black_hole(direction::to_client);
+    proxies[4].black_hole(direction::to_client);
+    const quorum_clients masters{all};
+    EXPECT_THAT(error_of_acquire(masters.lock({})), HasSubstr("2 of 5 servers replied"));
+}
+
+TEST_F(QuorumWithoutAMajority, DoesNotCountTheRepliesToAnEarlierCall) {
+    disconnect({0, 1, 2});
+    const quorum_clients masters{all};
+    EXPECT_THAT(error_of_acquire(masters.lock()), HasSubstr("2 of 5 servers replied"));
+    disconnect({3});
+    EXPECT_THAT(error_of_acquire(masters.lock()), HasSubstr("1 of 5 servers replied"));
+}
+
+TEST_F(QuorumWithoutAMajority, DoesNotMistakeDistantMastersForUnreachableOnes) {
+    for (std::size_t i = 0; i < 3; ++i)
+        proxies[i].delay_replies(300ms);
+    const quorum_clients masters{all};
+    EXPECT_TRUE(masters.lock({}).acquire());
+}
+
+TEST_F(QuorumWithoutAMajority, WaitsOnceAMajorityHasReplied) {
+    disconnect({0, 1});
+    const quorum_clients masters{all};
+    const auto lock = masters.lock();
+    lock.acquire().release();
+    disconnect({2});
+    EXPECT_TRUE(fails_with(errc::connect_failed, "2 of 5", [&] { return lock.try_acquire(); }));
+    const auto recovery = call_after(3s, [&] { proxies[0].accept_connections(); });
+    EXPECT_TRUE(lock.acquire());
 }
 
 TEST_F(QuorumFaults, FrozenMajorityIsAnErrorInDoubt) {

@@ -60,9 +60,7 @@ TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     tally silent{.keys = 3, .needed = 2};
     silent.add(ownership::ours);
     silent.add(error{errc::connection_lost, ""});
-    EXPECT_FALSE(silent.has_too_many_failures());
     silent.add(error{errc::connect_failed, ""});
-    EXPECT_TRUE(silent.has_too_many_failures());
     EXPECT_EQ(silent.failure->reason(), errc::connection_lost) << "a dead server must not prevent the retry";
 }
 

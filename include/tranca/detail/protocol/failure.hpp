@@ -58,13 +58,13 @@ constexpr bool may_be_stale(errc reason) { return reason == errc::connection_los
 /// - A redirect, or a failure that a stale connection explains, is retried at once, even after the deadline. This is
 ///   allowed once per server, because an attempt on a quorum can end before it has found every stale connection.
 /// - Other failures are retried with exponential backoff until the deadline.
-/// - Without a deadline, the acquisition gives up if no server was ever reached, because the address may be wrong.
+/// - Without a deadline, the acquisition gives up if its server was never reached, because the address may be wrong.
 struct retry_policy {
     clock::time_point deadline;
     std::size_t servers = 1;
     unsigned failures = 0;  ///< The number of failures since the last success.
 
-    /// Returns when to retry, or nothing to give up. `was_reached` is whether a server has ever replied to this client.
+    /// Returns when to retry, or nothing to give up. For `was_reached`, see lock_context::was_reached().
     [[nodiscard]] std::optional<clock::time_point> on_failure(errc reason, bool was_reached,
                                                               clock::time_point now) noexcept;
     void on_success() noexcept { failures = 0; }

@@ -20,9 +20,6 @@ struct tally {
     void add(const error& reason) noexcept;
     [[nodiscard]] bool is_complete() const noexcept { return done + not_held + failed == keys; }
 
-    /// Returns whether so many calls have failed that the pending replies cannot produce a result().
-    [[nodiscard]] bool has_too_many_failures() const noexcept;
-
     /// Returns `ours` if `needed` keys succeeded, and nothing if it is undecided. If too many are no longer held, the
     /// result is `foreign` if any of them is, and otherwise `absent`.
     [[nodiscard]] std::optional<ownership> result() const noexcept;

@@ -23,11 +23,6 @@ void tally::add(const error& reason) noexcept {
     if (!failure || will_recur == rules_out_success) failure = reason;
 }
 
-bool tally::has_too_many_failures() const noexcept {
-    const auto pending = keys - done - not_held - failed;
-    return done + pending < needed && not_held + pending <= keys - needed;
-}
-
 std::optional<ownership> tally::result() const noexcept {
     if (done >= needed) return ownership::ours;
     if (not_held <= keys - needed) return std::nullopt;

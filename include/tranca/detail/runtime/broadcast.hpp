@@ -14,7 +14,7 @@ using call_reader = ownership (*)(const lock_context& lock, call& answered);
 /// The call_reader for releases and extensions.
 [[nodiscard]] ownership read_result(const lock_context& lock, call& answered);
 
-/// One call for each key of a lock. A null call counts as a success.
+/// One call for each key of a lock.
 using broadcast = std::vector<std::shared_ptr<call>>;
 
 /// Sends `make_request(index)` for each key. The requester must wait for the calls next.

@@ -14,8 +14,7 @@ namespace {
 tally count_results(const lock_context& lock, const broadcast& calls, call_reader read) {
     tally votes{.keys = calls.size(), .needed = lock.keys_needed()};
     for (const auto& sent : calls) {
-        if (!sent) votes.add(ownership::ours);
-        if (!sent || !sent->is_done()) continue;
+        if (!sent->is_done()) continue;
         try {
             if (sent->replies().empty()) {
                 votes.add(*sent->failure());
@@ -32,14 +31,16 @@ tally count_results(const lock_context& lock, const broadcast& calls, call_reade
     return votes;
 }
 
+// Failures do not end the wait early. A refused connection is quicker than a reply, so the healthy masters would be
+// missing from the error and from lock_context::was_reached().
 bool is_decided(const lock_context& lock, const tally& votes) {
-    return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.has_too_many_failures()));
+    return votes.is_complete() || (lock.is_quorum() && votes.result());
 }
 
 lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes, clock::time_point begun) {
     lock_result result{.value = votes.result().value_or(ownership::absent), .sent = votes.first_sent.value_or(begun)};
     result.was_in_doubt = std::ranges::any_of(
-        calls, [&](const auto& sent) { return sent && (sent->is_done() || !votes.result()) && sent->is_in_doubt(); });
+        calls, [&](const auto& sent) { return (sent->is_done() || !votes.result()) && sent->is_in_doubt(); });
     if (votes.result()) return result;
     result.failure = in_doubt_if(*votes.failure, result.was_in_doubt);
     if (lock.is_quorum()) {
@@ -71,8 +72,7 @@ task<lock_result> await_broadcast(wait_context& requester, const lock_context& l
     const auto silent_since = has_time && !requester.is_stopped() ? begun : clock::time_point::min();
     if (!is_decided(lock, votes))
         for (std::size_t index = 0; index < calls.size(); ++index)
-            if (calls[index] && !calls[index]->is_done())
-                votes.add(no_reply(lock.client(index), *calls[index], silent_since));
+            if (!calls[index]->is_done()) votes.add(no_reply(lock.client(index), *calls[index], silent_since));
     if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // The last reply just arrived.
     co_return result_from(lock, calls, votes, begun);
 }

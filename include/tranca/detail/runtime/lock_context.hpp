@@ -49,8 +49,11 @@ struct lock_context {
         return quorum_timeout > milliseconds::zero() ? quorum_timeout : command_timeout();
     }
 
-    /// Returns whether any of the lock's servers has ever replied.
-    [[nodiscard]] bool was_reached() const noexcept { return std::ranges::any_of(clients, &client_state::was_reached); }
+    /// Returns whether the lock's server, or a majority of the masters of a quorum, has ever replied.
+    [[nodiscard]] bool was_reached() const noexcept {
+        const auto reached = static_cast<std::size_t>(std::ranges::count_if(clients, &client_state::was_reached));
+        return reached > clients.size() / 2;
+    }
 
     /// Returns whether so many servers are unresponsive that a request is unlikely to succeed.
     [[nodiscard]] bool is_unresponsive() const noexcept {

@@ -173,30 +173,37 @@ void quorum_driver::release(std::size_t index) {
 
 // Throws unless the ACL user may release and renew on a majority of the masters.
 task<void> quorum_driver::check_permissions() {
+    std::size_t passed = 0;
+    for (std::size_t index = 0; index < masters_.size(); ++index)
+        if (is_server_checked(lock_, index)) ++passed;
+    const bool has_majority = passed >= lock_.keys_needed();
+
+    // Without a majority, all masters are checked again, so that an error counts only those that reply now.
     broadcast checks;
     for (std::size_t index = 0; index < masters_.size(); ++index) {
-        checks.push_back(nullptr);
-        if (is_server_checked(lock_, index)) continue;
-        checks[index] = lock_.client(index).checks().start(lock_, index);
-        checks[index]->add_waker(requester_.get_waker());
+        if (has_majority && is_server_checked(lock_, index)) continue;
+        checks.push_back(lock_.client(index).checks().start(lock_, index));
+        checks.back()->add_waker(requester_.get_waker());
     }
-    if (std::cmp_greater_equal(std::ranges::count(checks, nullptr), lock_.keys_needed())) co_return;
+    if (has_majority) co_return;
     co_await await_connections(checks);
-    // The check makes the masters compile the scripts, so it gets more time.
-    const auto outcome =
-        co_await await_broadcast(requester_, lock_, checks, wait_limit{2 * reply_timeout()}, read_server_check);
+
+    // The check makes the masters compile the scripts, so it gets more time. A wait without a deadline gives up on
+    // masters that have never replied, so it allows them as long as a mutex would.
+    auto timeout = 2 * reply_timeout();
+    if (deadline_ == clock::time_point::max()) timeout = std::max(timeout, lock_.command_timeout());
+    const auto outcome = co_await await_broadcast(requester_, lock_, checks, wait_limit{timeout}, read_server_check);
     if (outcome.failure) throw not_in_doubt(*outcome.failure);
 }
 
-static bool is_written(const std::shared_ptr<call>& sent) { return !sent || sent->was_written(); }
-static bool awaits_connection(const std::shared_ptr<call>& sent) { return !is_written(sent) && !sent->is_done(); }
+static bool awaits_connection(const std::shared_ptr<call>& sent) { return !sent->was_written() && !sent->is_done(); }
 
 // Waits until a majority of the calls is written or none is waiting for a connection, so that connecting does not count
 // against the short reply timeout.
 task<void> quorum_driver::await_connections(const broadcast& calls) {
     const auto until =
         std::min(wait_limit::of_acquire(lock_, deadline_).connect_by(), deadline_after(lock_.command_timeout()));
-    while (std::cmp_less(std::ranges::count_if(calls, is_written), lock_.keys_needed()) &&
+    while (std::cmp_less(std::ranges::count_if(calls, &call::was_written), lock_.keys_needed()) &&
            std::ranges::any_of(calls, awaits_connection) && clock::now() < until && !requester_.is_stopped())
         co_await requester_.wait_until(std::min(until, deadline_after(20ms)), lock_.clients);
 }
