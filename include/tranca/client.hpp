@@ -154,6 +154,9 @@ public:
 
     /// Runs one command on a pooled connection, in one round trip. It is not repeated if its reply is lost.
     ///
+    /// The call may wait up to endpoint::command_timeout for a free connection, and may then have to connect. Neither
+    /// shortens the timeout for the reply.
+    ///
     /// In a Cluster, the first key selects the node, and a command without a key goes to the node of hash slot 0.
     ///
     /// @param arguments The name of the command, followed by its arguments.

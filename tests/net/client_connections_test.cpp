@@ -96,6 +96,57 @@ TEST_F(ManyCommits, AreNotHeldUpByBlockingCommands) {
         raw.checked_command({"LPUSH", "jobs", "last"});
 }
 
+class BusyPool : public ClientConnections {
+protected:
+    /// Starts 16 commands, each of which occupies a connection for 1.5 s.
+    void occupy_pool(client& pooled) {
+        proxy.delay_replies(1'500ms, "ECHO");
+        for (int i = 0; i < 16; ++i)
+            occupants.emplace_back([&pooled] { EXPECT_NO_THROW(pooled.command("ECHO", "slow")); });
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands("ECHO") == 16; }));
+    }
+
+    client redis{proxy.url() + "?command_timeout=2s&connect_timeout=200ms"};
+    client patient{proxy.url() + "?command_timeout=2s&connect_timeout=10s"};
+    std::vector<std::jthread> occupants;
+};
+
+// The script is not cached yet, so it is sent twice, and each of the replies takes most of the timeout.
+TEST_F(BusyPool, CommitGetsItsFullTimeoutAfterWaitingForAConnection) {
+    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.acquire();
+    proxy.delay_replies(1'500ms, named("EVAL|EVALSHA"));
+    occupy_pool(redis);
+    EXPECT_EQ(held.commit({{"INCR", "count"}})[0].integer(), 1);
+}
+
+TEST_F(BusyPool, OtherCallsGetTheirFullTimeoutAfterWaitingForAConnection) {
+    proxy.delay_replies(1'500ms, named("INCR|EVAL|EVALSHA|SCAN"));
+    occupy_pool(redis);
+    const std::jthread command{[&] { EXPECT_NO_THROW(redis.command("INCR", "count")); }};
+    const std::jthread transaction{[&] { EXPECT_NO_THROW(redis.transaction({{"INCR", "count"}})); }};
+    const std::jthread fenced{[&] { EXPECT_NO_THROW(static_cast<void>(fenced_write(redis, "value", 1, "x"))); }};
+    EXPECT_NO_THROW(static_cast<void>(find_locks(redis)));
+}
+
+TEST_F(BusyPool, UnansweredCallEndsOneTimeoutAfterItWasSent) {
+    proxy.hold_reply("INCR");
+    occupy_pool(redis);
+    const auto increment = [&] { EXPECT_TRUE(error_of([&] { return redis.command("INCR", "count"); }).in_doubt()); };
+    EXPECT_TRUE(takes_between(3'300ms, 3'700ms, increment));
+}
+
+// No reply arrives between 1.5 s and 3 s, so only a timer can end the wait.
+TEST_F(BusyPool, CallWaitsForAConnectionOnlyUntilTheCommandTimeout) {
+    occupy_pool(patient);
+    occupy_pool(patient);  // These commands take over the connections after 1.5 s.
+    std::this_thread::sleep_for(100ms);
+    const auto increment = [&] {
+        EXPECT_TRUE(fails_with(errc::timeout, "free connection", [&] { return patient.command("INCR", "count"); }));
+    };
+    EXPECT_TRUE(takes_between(2s, 2'300ms, increment));
+    EXPECT_EQ(proxy.commands("INCR"), 0U);
+}
+
 TEST_F(ClientConnections, RespectsMaxIdleConnections) {
     for (const std::size_t limit : {0U, 3U}) {
         client redis{server.url(), {.max_idle_connections = limit}};

@@ -83,7 +83,13 @@ public:
     void cancel() noexcept { state_ |= canceled; }
     [[nodiscard]] bool is_canceled() const noexcept { return (state_ & canceled) != 0; }
 
+    /// Cancels the call and returns true, unless it was written after `time` or its state is just changing.
+    [[nodiscard]] bool cancel_unless_sent_after(clock::time_point time) noexcept;
+
     [[nodiscard]] bool was_written() const noexcept { return (state_ & written) != 0; }
+
+    /// Returns when the last attempt was written, or zero if there was none.
+    [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
 
     /// Returns whether the server may have executed the call, or may still do so, although no reply has arrived.
     [[nodiscard]] bool is_in_doubt() const noexcept { return (state_ & (in_flight | lost_reply)) != 0; }
@@ -101,7 +107,6 @@ public:
         assert(is_done());
         return replies_;
     }
-    [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
     [[nodiscard]] const endpoint::address& server() const noexcept { return *server_; }
 
     /// Identifies the connection that carried the last attempt. No two connections have the same ID.
@@ -132,7 +137,6 @@ private:
     std::shared_ptr<const endpoint::address> server_;
     std::optional<redirect> redirect_;  // Where the next attempt goes.
     std::uint64_t connection_id_ = 0;
-    clock::time_point sent_at_{};
     clock::time_point retry_at_{};
     std::size_t key_hash_ = 0;  // The hash of the first key, set while the call waits for a retry.
     unsigned failures_ = 0;
@@ -144,6 +148,7 @@ private:
     bool has_overtaken_ = false;  // Never cleared, because the call is still ahead after a redirect.
 
     std::atomic<unsigned> state_ = 0;
+    std::atomic<clock::time_point> sent_at_{};
 
     mutable std::mutex mutex_;  // Guards the members below until the call is done. Only the poller sets failure_.
     std::vector<std::weak_ptr<waker>> wakers_;

@@ -18,16 +18,23 @@ std::optional<error> call::failure() const noexcept {
     return failure_;
 }
 
+// The exchange fails if a write has begun since the state was read, so a call that has just been sent is not canceled.
+bool call::cancel_unless_sent_after(clock::time_point time) noexcept {
+    auto state = state_.load();
+    if (sent_at() > time) return false;
+    return state_.compare_exchange_strong(state, state | canceled);
+}
+
 // Marks the call as in flight, or returns false if it was canceled. The check and the update are one atomic step, so
 // that a sender that cancels can tell whether the call was written.
 bool call::begin_write(clock::time_point now) noexcept {
     assert(!is_done());
+    sent_at_.store(now, std::memory_order_relaxed);  // The exchange below publishes it to cancel_unless_sent_after().
     auto state = state_.load();
     do {
         if ((state & canceled) != 0) return false;
     } while (!state_.compare_exchange_weak(state, state | written | in_flight));
     replies_.clear();
-    sent_at_ = now;
     return true;
 }
 

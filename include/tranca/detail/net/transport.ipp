@@ -399,9 +399,10 @@ bool transport::has_room_for_brief_call(const endpoint::address& server) const n
 pipeline* transport::pipeline_to(const endpoint::address& server, const call_options& options) {
     const bool is_dedicated = options.needs_own_connection;
     if (is_dedicated && !options.may_block && !has_room_for_brief_call(server)) {
-        // A call that is written just before its sender gives up would end in doubt.
-        const bool is_overdue = options.retry_until != clock::time_point::min() && clock::now() >= options.retry_until;
+        if (options.retry_until == clock::time_point::min()) return nullptr;
+        const bool is_overdue = clock::now() >= options.retry_until;
         if (is_overdue) throw error(errc::timeout, "waiting for a free connection to " + where_.printable());
+        next_retry_ = std::min(next_retry_, options.retry_until);  // A stalled server would not wake the poller.
         return nullptr;
     }
     pipeline* unconnected = nullptr;

@@ -71,7 +71,8 @@ private:
 [[nodiscard]] bool may_have_acquired(call& sent) noexcept;
 
 /// Sends a call and waits for it on this thread. Throws transport errors.
-/// The options must name the slot or the node.
+/// The options must name the slot or the node. For a call on a dedicated connection, `limit` bounds only the wait until
+/// it is written, and each attempt then gets its own timeout.
 [[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,
                                              call_options options, wait_limit limit);
 

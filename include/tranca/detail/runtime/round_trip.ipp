@@ -24,8 +24,12 @@ wait_limit wait_limit::of_acquire(const lock_context& lock, clock::time_point de
     return after(deadline, lock.command_timeout() + transport_head_start);
 }
 
+static milliseconds timeout_with_connecting(const endpoint& where) noexcept {
+    return where.connect_timeout + where.command_timeout + transport_head_start;
+}
+
 wait_limit wait_limit::with_connecting(const endpoint& where) noexcept {
-    return wait_limit{where.connect_timeout + where.command_timeout + transport_head_start};
+    return wait_limit{timeout_with_connecting(where)};
 }
 
 bool wait_limit::is_over(clock::time_point now) noexcept {
@@ -99,6 +103,19 @@ bool may_have_acquired(call& sent) noexcept {
     return type != reply_view::kind::nil && type != reply_view::kind::array && may_have_run(sent);
 }
 
+// Abandoning a request leaves it in doubt, so the timeout starts over whenever the call is written, however long it has
+// waited for a connection. That includes the time to connect, because the reply may be a redirect.
+static bool await_last_attempt(blocking_context& this_thread, const std::shared_ptr<client_state>& client, call& sent) {
+    const auto timeout = timeout_with_connecting(client->where());
+    for (;;) {
+        const bool is_canceled = sent.cancel_unless_sent_after(deadline_after(-timeout));
+        if (is_canceled) return sent.is_done();
+        wait_limit limit{time_left_until(deadline_after(timeout, sent.sent_at()))};
+        const bool is_done = await_call(this_thread, {&client, 1}, sent, limit).get();
+        if (is_done) return true;
+    }
+}
+
 std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands, call_options options,
                                wait_limit limit) {
     const auto begun = clock::now();
@@ -106,7 +123,9 @@ std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, requ
     options.allows_long_replies = true;
     auto sent = std::make_shared<call>(std::move(commands), options, this_thread.get_waker());
     client->transport().send(sent);
-    if (!await_call(this_thread, {&client, 1}, *sent, limit).get()) throw give_up(*client, *sent, begun);
+    bool is_done = await_call(this_thread, {&client, 1}, *sent, limit).get();
+    if (!is_done && options.needs_own_connection) is_done = await_last_attempt(this_thread, client, *sent);
+    if (!is_done) throw give_up(*client, *sent, begun);
     if (sent->replies().empty()) throw in_doubt_if(*sent->failure(), sent->is_in_doubt());
     return sent;
 }
