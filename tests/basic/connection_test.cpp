@@ -308,6 +308,12 @@ TEST_F(BorrowedContext, FailsAfterAnUnreadErrorReply) {
     EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr);
 }
 
+TEST_F(BorrowedContext, FailsIfASlowScriptMakesRedisRejectItsEcho) {
+    const auto busy = busy_script(server);
+    EXPECT_TRUE(fails_with(errc::busy_script, [&] { return lock.try_acquire(); }));
+    EXPECT_NE(context->err, 0);
+}
+
 TEST_F(BorrowedContext, KeepsItsSocketOptions) {
     proxy.hold("PING");
     auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
