@@ -186,6 +186,17 @@ TEST_F(HelperLock, IsNotTakenWhileTheSemaphoreIsFull) {
     EXPECT_EQ(proxy.commands("ZCOUNT"), proxy.commands().size());
 }
 
+TEST_F(HelperLock, IsNotTakenBecauseOfAnotherLocksUnconfirmedRelease) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    const auto held = permits.acquire();
+    auto other = basic::px_lock{proxied, "other"}.acquire();
+    const auto rejecting_writes = disk_error(server);
+    other = {};
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(proxy.commands("SET"), 0U);
+}
+
 TEST_F(HelperLock, WorksWithinAKeyPattern) {
     const acl_user user{server,
                         "app",

@@ -79,10 +79,11 @@ private:
 
     // Returns an empty guard if the semaphore is full, and std::nullopt if only the lock is busy.
     std::optional<guard> attempt_under_lock() const {
-        // The count may include a permit whose release the connection repeats right after it.
-        const bool may_count_own_permit = !store().unconfirmed().empty();
+        // Counting is followed by the connection's unconfirmed releases, which may free a permit.
+        const auto earlier_releases = store().unconfirmed().finished_count();
         const bool is_full = count_free_permits() == 0;
-        if (is_full && !may_count_own_permit) return guard{};
+        const bool may_be_free_now = store().unconfirmed().finished_count() != earlier_releases;
+        if (is_full && !may_be_free_now) return guard{};
 
         guard locked = lock_.try_acquire();
         if (locked.empty()) return std::nullopt;
