@@ -65,7 +65,7 @@ public:
     /// @throws error if Redis is unavailable or rejects a command.
     guard try_acquire() const {
         try {
-            return attempt(true);
+            return run_attempt(true);
         } catch (const error& failure) {
             throw store_->cannot("acquire", failure);
         }
@@ -95,7 +95,7 @@ public:
         detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
         while (!stop.stop_requested()) {
             try {
-                guard held = attempt(false);
+                guard held = run_attempt(false);
                 if (!held.empty()) return held;
                 waiting.on_busy();
             } catch (const error& failure) {
@@ -145,9 +145,8 @@ protected:
 
     [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
 
-    /// Makes one attempt, and returns an empty guard if the lock is busy. `may_wait` is for guarded_semaphore, which
-    /// takes its helper lock around this function, and may wait briefly for that.
-    virtual guard attempt(bool /*may_wait*/) const {
+    /// Makes one attempt, and returns an empty guard if the lock is busy.
+    guard attempt() const {
         check_permissions();
         const auto kind = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
         auto recovery = store_->begin(kind);
@@ -199,6 +198,9 @@ protected:
 private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
+
+    /// Lets guarded_semaphore take its helper lock around an attempt. `may_wait` allows it to wait briefly for that.
+    virtual guard run_attempt(bool /*may_wait*/) const { return attempt(); }
 
     template <class Stop>
     static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {

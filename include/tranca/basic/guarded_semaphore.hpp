@@ -66,7 +66,7 @@ private:
     }
 
     // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
-    guard attempt(bool may_wait) const override {
+    guard run_attempt(bool may_wait) const override {
         const auto deadline = detail::deadline_after(may_wait ? lock_wait_ : milliseconds::zero());
         detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
@@ -87,7 +87,7 @@ private:
 
         guard locked = lock_.try_acquire();
         if (locked.empty()) return std::nullopt;
-        guard permit = acquirable::attempt(false);
+        guard permit = attempt();
 
         // If the lock has expired in the meantime, another client may have overtaken this one.
         if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");

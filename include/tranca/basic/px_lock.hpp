@@ -72,7 +72,7 @@ public:
 
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
-        if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), ttl_ms_, detail::words_of(reads_));
+        if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), owner, ttl_ms_, detail::words_of(reads_));
         return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
     }
 

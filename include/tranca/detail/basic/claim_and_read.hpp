@@ -42,8 +42,8 @@ inline void require_reads(const holder_store& lock, const std::vector<command_wo
 }
 
 /// Runs SET NX PX and, if that takes the lock, the reads in the same script. A read that fails releases the lock again.
-[[nodiscard]] inline bool claim_and_read(claim_requests& redis, const std::string& key, const std::string& ttl_ms,
-                                         const std::vector<command_words>& reads) {
+[[nodiscard]] inline bool claim_and_read(claim_requests& redis, const std::string& key, const std::string& owner,
+                                         const std::string& ttl_ms, const std::vector<command_words>& reads) {
     constexpr std::string_view set_and_read = R"lua(
 if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return nil end
 local replies, succeeded = run_commands(3)
@@ -51,7 +51,7 @@ if not succeeded then redis.call('DEL', KEYS[1]) end
 return replies
 )lua";
     const auto script = std::string{run_commands_function}.append(set_and_read);
-    const scripted_transaction request{reads, {key}, {redis.owner, ttl_ms}};
+    const scripted_transaction request{reads, {key}, {owner, ttl_ms}};
     const auto replies = redis.command(request.eval(script));
     if (replies.is_nil()) return false;
     require_all_succeeded(replies, reads);

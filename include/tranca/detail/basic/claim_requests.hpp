@@ -14,7 +14,7 @@ namespace detail {
 /// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
 class claim_requests {
 public:
-    claim_requests(const holder_store& store, const std::string& owner_token) : owner(owner_token), store_(store) {}
+    claim_requests(const holder_store& store, const std::string& owner) : store_(store), owner_(owner) {}
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
@@ -27,7 +27,6 @@ public:
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
-    const std::string& owner;
     std::optional<basic::reply> replies;  ///< What the algorithm has read for guard::replies().
 
 private:
@@ -37,7 +36,8 @@ private:
     }
 
     const holder_store& store_;
-    const hiredis::undo_command undo_ = [this] { return store_.release_command(owner); };
+    const std::string& owner_;
+    const hiredis::undo_command undo_ = [this] { return store_.release_command(owner_); };
     bool has_begun_ = false;
 };
 
