@@ -53,6 +53,17 @@ TEST_F(PoolAdapter, SkipsClosedContextsWhateverThePoolLeavesInErrno) {
     EXPECT_EQ(held.commit({{"INCR", "a"}})[0].integer(), 1);
 }
 
+TEST_F(PoolAdapter, SkipsClosedContextsAfterWaitingForAnExhaustedPool) {
+    const auto free_at = clock::now() + 3s;
+    const auto take = [&] {
+        std::this_thread::sleep_until(free_at);
+        return pool.take();
+    };
+    basic::connection busy{basic::pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
+    proxy.reset_connections();
+    EXPECT_EQ(busy.command({"INCR", "a"}).integer(), 1);
+}
+
 TEST_F(PoolAdapter, AsksAPoolThatReturnsNullOnlyOnce) {
     int attempts = 0;
     basic::connection empty{basic::pool_adapter([&] {
@@ -172,7 +183,9 @@ protected:
 TEST_F(SlowPool, IsReconnectedForOnlyASecondByADestructor) {
     proxy.swallow_reply("EVAL");
     EXPECT_TRUE(takes_between(0s, 2s, [&] { held = {}; }));
-    EXPECT_LE(repairs, 5);
+    EXPECT_GE(repairs, 2);
+    EXPECT_LE(repairs, 6);
+    EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
 TEST_F(SlowPool, LeavesACommitUnsentIfItLendsOnlyClosedContextsForASecond) {

@@ -22,6 +22,8 @@ public:
     /// Records a context, and returns whether the search may go on past it. That ends after a second, or when an address
     /// or a descriptor recurs, because the pool is then lending a replacement.
     [[nodiscard]] bool add(const redisContext& context) {
+        // The wait for an exhausted pool does not count, whereas a failed attempt to connect does.
+        if (addresses_.empty() && context.err == 0) deadline_ = deadline_after(time_limit);
         const bool is_new_address = addresses_.insert(&context).second;
         if (!is_new_address || clock::now() >= deadline_) return false;
         if (context.err == 0) return descriptors_.insert(context.fd).second;
@@ -30,9 +32,10 @@ public:
     }
 
 private:
+    static constexpr milliseconds time_limit{1'000};
     static constexpr int max_failed = 32;  // A failed context has no descriptor, and its address may never recur.
 
-    const clock::time_point deadline_ = deadline_after(milliseconds{1'000});
+    clock::time_point deadline_ = deadline_after(time_limit);
     std::set<const redisContext*> addresses_;
     std::set<os::socket_handle> descriptors_;
     int failed_count_ = 0;
