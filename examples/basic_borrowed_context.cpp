@@ -6,7 +6,6 @@
 #include <memory>
 
 #include <tranca/adapters/context.hpp>
-#include <tranca/basic.hpp>
 
 using namespace std::chrono_literals;
 

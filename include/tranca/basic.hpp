@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Includes the whole basic tier.
+/// Includes the whole basic tier, except for the headers in `tranca/adapters`.
 
 /// @namespace tranca::basic
 /// The basic tier, which consists of a thin hiredis connection and seven locks and semaphores from *Redis in Action*.

@@ -1,12 +1,12 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on the application's own hiredis context. This header is optional.
+/// Runs the basic tier on the application's own hiredis context. This header is optional, and includes the whole tier.
 
 #include <memory>
 
 #include <tranca/adapters/detail/borrowed_context.hpp>
-#include <tranca/basic/adapter.hpp>
+#include <tranca/basic.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -45,6 +45,9 @@ public:
 
     /// Replaces the context, for example a broken one, for all copies of this adapter and their locks and guards. Any
     /// thread may call this, and waits for a request in progress.
+    ///
+    /// @throws error with errc::timeout if the context does not become free within 30 seconds, or with errc::invalid_argument
+    ///     if this thread is itself in a request.
     void reset(redisContext& context) const { borrowed_->reset(context); }
 
     /// Replaces the context as the overload for a reference does.

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on any Redis client of the application. This header is optional.
+/// Runs the basic tier on any Redis client of the application. This header is optional, and includes the whole tier.
 
 #include <functional>
 #include <memory>
@@ -11,7 +11,7 @@
 
 #include <tranca/adapters/detail/forwarding_session.hpp>
 #include <tranca/adapters/thread_safety.hpp>
-#include <tranca/basic/adapter.hpp>
+#include <tranca/basic.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -41,7 +41,7 @@ enum class delivery {
 /// @param run The function that runs one command.
 /// @param sends Whether `run` may resend a command. If so, an attempt on a busy lock takes a second round trip, and
 ///     a release that finds its lock gone returns release_result::unknown.
-/// @param threads Whether several threads may call `run` at once.
+/// @param threads Whether `run` is thread-safe, which a renewing_guard requires. By default, it is assumed not to be.
 /// @return the argument for the constructor of connection.
 /// @throws error with errc::invalid_argument if `run` is empty.
 [[nodiscard]] inline adapter function_adapter(command_function run, delivery sends = delivery::may_resend,

@@ -1,13 +1,13 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on the application's own pool of hiredis contexts. This header is optional.
+/// Runs the basic tier on the application's own pool of hiredis contexts. This header is optional, and includes the whole tier.
 
 #include <memory>
 
 #include <tranca/adapters/detail/application_pool.hpp>
 #include <tranca/adapters/thread_safety.hpp>
-#include <tranca/basic/adapter.hpp>
+#include <tranca/basic.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -25,7 +25,8 @@ namespace basic {
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
 ///     returns it to the pool. **It must block while the pool is exhausted**, because null or an exception fails the
 ///     request.
-/// @param threads Whether several threads may call `borrow` at once.
+/// @param threads Whether `borrow` is thread-safe, which is the default. It has to be if threads or a renewing_guard share
+///     the connection.
 /// @return the argument for the constructor of connection.
 template <class Borrow>
 [[nodiscard]] adapter pool_adapter(Borrow borrow, thread_safety threads = thread_safety::thread_safe) {
@@ -41,7 +42,7 @@ template <class Borrow>
 ///
 /// @param take Returns a `redisContext*`, and blocks while the pool is exhausted.
 /// @param give_back Returns a `redisContext*` to the pool, and must not throw.
-/// @param threads Whether several threads may call these functions at once.
+/// @param threads Whether these functions are thread-safe.
 /// @return the argument for the constructor of connection.
 template <class Take, class GiveBack>
 [[nodiscard]] adapter pool_adapter(Take take, GiveBack give_back, thread_safety threads = thread_safety::thread_safe) {

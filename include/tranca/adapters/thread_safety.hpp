@@ -9,7 +9,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace basic {
 
-/// Tells an adapter whether the application's pool or client may be used by several threads at once.
+/// Tells an adapter whether the application's pool or client may be used by several threads at once. An adapter never
+/// serializes its calls, so do not share a single-threaded one among your own threads.
 enum class thread_safety {
     single_threaded,  ///< A renewing_guard is rejected, because its thread would collide with the application's.
     thread_safe,      ///< Any thread may make a request at any time.

@@ -40,8 +40,8 @@ public:
 
     /// Takes over the lock of `held`, and starts the thread. An empty guard stays empty, and needs no thread.
     ///
-    /// @throws error with errc::invalid_argument unless the connection owns its contexts or has an adapter with
-    ///     `is_thread_safe`. The lock then stays with `held`.
+    /// @throws error with errc::invalid_argument if the connection has a context_adapter, or an adapter with
+    ///     thread_safety::single_threaded. The lock then stays with `held`.
     /// @throws error with errc::no_resources if no thread can be started. The lock is then released.
     explicit renewing_guard(guard&& held) {
         if (!held.empty()) renewer_.reset(new detail::guard_renewer{held});

@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include <tranca/detail/common/durations.hpp>
+#include <tranca/error.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

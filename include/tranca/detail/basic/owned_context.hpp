@@ -90,8 +90,8 @@ template <class Connect>
     return addresses;
 }
 
-/// A context that a basic::connection has opened for itself. It is never handed out, so nobody can start TLS on one that
-/// this class has connected without it.
+/// A context that a basic::connection has opened for itself. The context is never exposed, so one that was opened from
+/// options cannot be using TLS, and only those take write_path::socket.
 class owned_context {
 public:
     /// Connects and logs in as `options` describe.

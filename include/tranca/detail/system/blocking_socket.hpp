@@ -216,8 +216,8 @@ private:
 
 #endif
 
-/// Writes to a blocking socket without raising SIGPIPE, and removes what was written from `bytes`. Returns the failure, if
-/// any. A signal is none, and the socket's own timeout is std::errc::timed_out.
+/// Writes to a blocking socket without raising SIGPIPE, and removes what was written from `bytes`. Returns the failure,
+/// which is std::errc::timed_out for the socket's own timeout. An interruption by a signal is not a failure.
 [[nodiscard]] inline std::error_code send_without_sigpipe(socket_handle socket, std::string_view& bytes) noexcept {
     const auto timed_out = std::make_error_code(std::errc::timed_out);
 #ifdef _WIN32
