@@ -190,6 +190,15 @@ TEST_F(QuorumWithoutAMajority, DoesNotMistakeDistantMastersForUnreachableOnes) {
     EXPECT_TRUE(masters.lock({}).acquire());
 }
 
+TEST_F(QuorumWithoutAMajority, AllowsEachMasterItsConnectTimeout) {
+    for (std::size_t i = 0; i < 3; ++i) {
+        proxies[i].delay_replies(3'000ms, "SELECT");
+        all[i] += "/1?command_timeout=1s&connect_timeout=5s";
+    }
+    const quorum_clients masters{all};
+    EXPECT_TRUE(masters.lock({}).acquire());
+}
+
 TEST_F(QuorumWithoutAMajority, WaitsOnceAMajorityHasReplied) {
     disconnect({0, 1});
     const quorum_clients masters{all};

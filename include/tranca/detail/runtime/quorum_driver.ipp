@@ -196,13 +196,22 @@ task<void> quorum_driver::check_permissions() {
     if (outcome.failure) throw not_in_doubt(*outcome.failure);
 }
 
+static milliseconds longest_connect_timeout(const lock_context& lock) {
+    milliseconds longest{0};
+    for (const auto& client : lock.clients)
+        longest = std::max<milliseconds>(longest, client->where().connect_timeout);
+    return longest;
+}
+
 static bool awaits_connection(const std::shared_ptr<call>& sent) { return !sent->was_written() && !sent->is_done(); }
 
 // Waits until a majority of the calls is written or none is waiting for a connection, so that connecting does not count
-// against the short reply timeout.
+// against the short reply timeout. A wait without a deadline also allows for connect_timeout, because it gives up on
+// masters that it has never reached.
 task<void> quorum_driver::await_connections(const broadcast& calls) {
-    const auto until =
-        std::min(wait_limit::of_acquire(lock_, deadline_).connect_by(), deadline_after(lock_.command_timeout()));
+    auto timeout = lock_.command_timeout();
+    if (deadline_ == clock::time_point::max()) timeout += longest_connect_timeout(lock_);
+    const auto until = std::min(wait_limit::of_acquire(lock_, deadline_).connect_by(), deadline_after(timeout));
     while (std::cmp_less(std::ranges::count_if(calls, &call::was_written), lock_.keys_needed()) &&
            std::ranges::any_of(calls, awaits_connection) && clock::now() < until && !requester_.is_stopped())
         co_await requester_.wait_until(std::min(until, deadline_after(20ms)), lock_.clients);
