@@ -238,6 +238,14 @@ TEST_F(HelperLock, FailsAnAttemptWhosePermitExpiresDuringItsRelease) {
     EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return permits.try_acquire(); }));
 }
 
+TEST_F(HelperLock, GivesASecondChanceIfThePermitExpiresDuringItsRelease) {
+    basic::connection own{options_for(proxy.where(), 1s)};
+    const guarded_semaphore permits{own, "thing", 1, {500ms}};
+    permits.acquire().release();
+    proxy.hold(matching_regex("^EVAL[^]* lock:thing"));
+    EXPECT_TRUE(takes_between(1s, 2s, [&] { EXPECT_TRUE(permits.try_acquire_for(0s)); }));
+}
+
 TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
     raw.set("lock:thing", "another", 1s);
     EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());

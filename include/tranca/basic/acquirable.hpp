@@ -186,6 +186,8 @@ protected:
         }
     }
 
+    static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
+
     /// Releases a new guard and throws errc::timeout if its lease has already ended.
     static void require_unexpired(guard& held) {
         if (!is_expired(held)) return;
@@ -211,8 +213,6 @@ private:
             pause -= slice;
         }
     }
-
-    static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
 
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
     // connection starts by releasing an owner token that holds nothing.

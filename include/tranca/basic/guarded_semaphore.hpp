@@ -65,8 +65,19 @@ private:
         return {server, name, options};
     }
 
-    // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
+    // Releasing the helper lock may use up the permit's lease, which gets a second chance as in attempt().
     guard run_attempt(bool may_wait) const override {
+        guard permit = poll_for_lock(may_wait);
+        if (is_expired(permit)) {
+            permit.release();
+            permit = poll_for_lock(may_wait);
+        }
+        require_unexpired(permit);
+        return permit;
+    }
+
+    // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
+    guard poll_for_lock(bool may_wait) const {
         const auto deadline = detail::deadline_after(may_wait ? lock_wait_ : milliseconds::zero());
         detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
@@ -93,7 +104,6 @@ private:
         if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");
         const auto unlocked = locked.release();
         if (unlocked == release_result::expired || unlocked == release_result::taken) return guard{};
-        require_unexpired(permit);
         return permit;
     }
 
