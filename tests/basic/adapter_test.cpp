@@ -98,6 +98,15 @@ TEST_F(PoolAdapter, GivesUpOnAPoolThatKeepsCreatingFailedContexts) {
     EXPECT_LE(created.size(), 33U);
 }
 
+TEST_F(PoolAdapter, StopsReplacingTheContextsOfAPoolThatFreesThemLater) {
+    std::vector<unique_context> created;  // None is freed, so neither an address nor a descriptor is reused.
+    const auto take = [&] { return created.emplace_back(plain_context(server.tcp())).get(); };
+    basic::connection growing{basic::pool_adapter(take, [](redisContext*) {})};
+    const auto replica = demoted(server);
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return basic::px_lock(growing, "a").try_acquire(); }));
+    EXPECT_LE(created.size(), 135U);
+}
+
 TEST_F(PoolAdapter, WaitsForOnlyOneConnectTimeout) {
     proxy.refuse_connections();
     basic::connection down{basic::pool_adapter([&] {

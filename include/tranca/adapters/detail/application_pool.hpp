@@ -85,8 +85,9 @@ private:
     }
 
     void invalidate_idle_contexts() const {
+        constexpr int max_count = 128;  // A pool that frees its contexts later would otherwise keep opening new ones.
         skipped_contexts skipped;
-        for (;;) {
+        for (int count = 0; count < max_count; ++count) {
             const auto context = borrow();
             const bool may_go_on = skipped.add(*context);
             if (!may_go_on) return;
