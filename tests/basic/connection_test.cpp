@@ -196,6 +196,12 @@ TEST_F(BasicConnection, TimesOutWhileSendingALargeRequest) {
     EXPECT_THAT(failure.what(), HasSubstr("sending"));
 }
 
+TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {
+    const std::string megabyte(1 << 20, 'x');
+    const detail::command_words command(4'097, megabyte);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "2 GiB", [&] { return hiredis::encode({command}); }));
+}
+
 TEST_F(BasicConnection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
 
 TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {

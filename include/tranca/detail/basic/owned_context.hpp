@@ -120,7 +120,7 @@ public:
         handshake(*context_, without_login, is_addition);
     }
 
-    /// Returns one reply per command. If it throws, has_failed() is true.
+    /// Returns one reply per command, as round_trip() does.
     [[nodiscard]] std::vector<basic::reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
         auto replies = round_trip(*context_, commands, timeout_, undo, path_);
         invalidate_if_demoted(*context_, commands, replies);

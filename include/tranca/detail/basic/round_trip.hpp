@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -89,16 +90,21 @@ inline void check(const redisContext& context, int status) {
     return failure.temporary() || failure.reason() == errc::authentication;
 }
 
-/// Returns the bytes of a request.
+/// Returns the bytes of a request, or throws errc::invalid_argument if a command is too long for hiredis.
 [[nodiscard]] inline std::string encode(const std::vector<command_words>& commands) {
+    constexpr std::size_t max_size = (std::numeric_limits<int>::max)(), max_header_size = 16;
     std::string request;
     for (const auto& command : commands) {
         std::vector<const char*> data(command.size());
         std::vector<std::size_t> sizes(command.size());
+        std::size_t total_size = max_header_size;
         for (std::size_t i = 0; i < command.size(); ++i) {
             data[i] = command[i].empty() ? "" : command[i].data();
             sizes[i] = command[i].size();
+            total_size += max_header_size + sizes[i];
         }
+        if (total_size > max_size) throw error(errc::invalid_argument, "a command must be shorter than 2 GiB");
+
         char* bytes = nullptr;
         const auto size = ::redisFormatCommandArgv(&bytes, static_cast<int>(data.size()), data.data(), sizes.data());
         const std::unique_ptr<char, decltype(&::redisFreeCommand)> owner{bytes, ::redisFreeCommand};
@@ -183,17 +189,19 @@ inline void send_without_waiting(redisContext& context, const arguments& command
     return replies;
 }
 
-/// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
+/// Returns one reply per command, including error replies. If it throws after it has begun to write, the context is left
+/// in its error state.
 [[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
                                                           const std::vector<command_words>& commands,
                                                           milliseconds timeout, const undo_command& undo = {},
                                                           write_path path = write_path::hiredis) {
+    const auto request = encode(commands);
     std::optional<os::sigpipe_guard> no_sigpipe;  // Also covers the replies, because with TLS, reading may write.
     if (path == write_path::hiredis) no_sigpipe.emplace(context.fd);
     try {
         const auto deadline = deadline_after(timeout);
-        if (path == write_path::socket) write_to_socket(context, encode(commands), deadline);
-        else write_through_hiredis(context, encode(commands), deadline);
+        if (path == write_path::socket) write_to_socket(context, request, deadline);
+        else write_through_hiredis(context, request, deadline);
         auto replies = receive_all(context, commands.size(), deadline, undo);
         if (no_sigpipe) no_sigpipe->note_success();
         return replies;
