@@ -145,7 +145,7 @@ protected:
 TEST_F(QuorumWithoutAMajority, ThrowsUntilAMajorityHasRepliedInAnyOrder) {
     disconnect({0, 1, 2});
     for (std::size_t rotation = 0; rotation < all.size(); ++rotation) {
-        std::ranges::rotate(all, all.begin() + 1);
+        std::rotate(all.begin(), all.begin() + 1, all.end());
         const quorum_clients masters{all};
         const auto lock = masters.lock();
         EXPECT_THAT(error_of_acquire(lock), HasSubstr("2 of 5 servers replied"));
