@@ -13,7 +13,7 @@ if(TRANCA_BUILD_CLIENT)
 endif()
 
 install(TARGETS ${tranca_installed_targets} EXPORT tranca_targets INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-# The .ipp files are for programs that compile the client tier through tranca/src.hpp.
+# The .ipp files are for programs that compile the client tier through tranca/managed/src.hpp.
 install(DIRECTORY include/tranca TYPE INCLUDE FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp")
 install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN "*.md" PATTERN site EXCLUDE)
 install(

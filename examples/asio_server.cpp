@@ -14,7 +14,7 @@
 #include <asio.hpp>
 
 #include <tranca/asio.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 using asio::awaitable;

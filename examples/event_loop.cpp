@@ -14,7 +14,7 @@
 
 #include <poll.h>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

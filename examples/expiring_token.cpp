@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

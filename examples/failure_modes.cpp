@@ -21,7 +21,7 @@
 
 #include <tranca/basic.hpp>
 #include <tranca/testing.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 using namespace tranca::basic;

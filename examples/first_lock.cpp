@@ -1,6 +1,6 @@
 #include <iostream>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 int main(int argc, char** argv) try {
     const char* const url = argc > 1 ? argv[1] : "redis://localhost";

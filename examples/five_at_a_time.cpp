@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 namespace {
 

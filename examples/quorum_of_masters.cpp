@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 int main(int argc, char** argv) try {
     std::vector<tranca::client> masters;

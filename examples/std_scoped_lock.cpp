@@ -11,7 +11,7 @@
 #include <mutex>
 #include <thread>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

@@ -11,7 +11,7 @@
 #include <iostream>
 #include <string>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

@@ -6,7 +6,7 @@
 #include <iostream>
 
 #include <tranca/testing.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 namespace {
 

@@ -10,7 +10,7 @@
 #include <stop_token>
 #include <thread>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

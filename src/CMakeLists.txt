@@ -1,8 +1,8 @@
-# Compiles the client tier from the .ipp files that include/tranca/src.hpp lists.
+# Compiles the client tier from the .ipp files that include/tranca/managed/src.hpp lists.
 
 set(include "${PROJECT_SOURCE_DIR}/include/tranca")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${include}/src.hpp")
-file(STRINGS "${include}/src.hpp" sources REGEX "^#include <tranca/detail/")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${include}/managed/src.hpp")
+file(STRINGS "${include}/managed/src.hpp" sources REGEX "^#include <tranca/detail/")
 list(TRANSFORM sources REPLACE "^#include <tranca/(.*)>$" "${include}/\\1")
 set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 

@@ -1,7 +1,7 @@
 // The only source file of the application that is compiled as C++20.
 #include "lock_service.hpp"
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 struct lock_service::implementation {
     explicit implementation(const std::string& url) : redis(url) {}

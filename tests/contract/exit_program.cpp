@@ -11,7 +11,7 @@
 #include <string_view>
 #include <thread>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 namespace {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include <tranca/basic.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;
 

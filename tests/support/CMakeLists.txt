@@ -33,7 +33,7 @@ if(TRANCA_BUILD_CLIENT)
   target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
   tranca_warnings(tranca_test_headers)
   tranca_test_flags(tranca_test_headers)
-  target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)
+  target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/managed.hpp> <support/internals.hpp>)
 endif()
 
 if(TRANCA_VIRTUAL_TIME)

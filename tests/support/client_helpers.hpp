@@ -2,7 +2,7 @@
 #pragma once
 
 #include <tranca/detail/protocol/key.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 #include "support/redis_fixture.hpp"
 #include "support/sentinel_set.hpp"

@@ -4,7 +4,7 @@
 
 #include <tranca/asio.hpp>
 #include <tranca/testing.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 namespace {
 

@@ -2,7 +2,7 @@
 #include <mutex>
 
 #include <tranca/basic.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 void work(const tranca::client& redis, const tranca::mutex& lock) {
     if (lock.try_acquire()) return;

@@ -15,7 +15,7 @@
 #include <thread>
 
 #include <tranca/basic.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 #define REQUIRE(...) require(static_cast<bool>(__VA_ARGS__), #__VA_ARGS__, __LINE__)
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 namespace tranca::testing {
 

@@ -25,7 +25,7 @@
 
 #include <tranca/async.hpp>
 #include <tranca/basic.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 template <>
 struct nlohmann::adl_serializer<std::chrono::milliseconds> {

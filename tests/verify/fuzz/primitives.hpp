@@ -5,7 +5,7 @@
 
 #include <tranca/detail/protocol/acquisition.hpp>
 #include <tranca/detail/runtime/lock.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 #include "fuzz.hpp"
 

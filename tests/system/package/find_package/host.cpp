@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include <tranca/testing.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 // Returns true if the plugin's error codes compare equal to ours, and its guard and the client survive dlclose().
 static bool check_plugin(const tranca::client& redis, const char* path) {

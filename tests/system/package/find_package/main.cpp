@@ -1,6 +1,6 @@
 #include <cstdio>
 
-#include <tranca/tranca.hpp>
+#include <tranca/managed.hpp>
 
 int main() {
     std::printf("name: %s\n", tranca::key{"thing"}.printable().c_str());
