@@ -1,4 +1,4 @@
--- For the expanded scripts of src/lua, which `.ci/run lua` checks.
+-- For the expanded scripts of src/managed/lua, which `.ci/run lua` checks.
 std = 'lua51'
 read_globals = {'redis', 'KEYS', 'ARGV'}
 

@@ -1,5 +1,5 @@
-# Builds the programs that bench/run starts. tranca_bench_basic measures only the basic tier, whereas tranca_bench
-# measures both tiers and picks up new files in suite/ automatically.
+# Builds the programs that bench/run starts. tranca_bench_basic has the workloads in suite/, which measure the core, and
+# tranca_bench adds those in managed/. New files are picked up automatically.
 
 find_package(benchmark QUIET)
 if(NOT TARGET fmt::fmt)
@@ -49,8 +49,8 @@ if(NOT TRANCA_BUILD_CLIENT AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
 endif()
 
 # An object library, because the linker would drop the self-registering workloads from a static one.
-set(basic_suite suite/basic.cpp suite/marketplace.cpp)
-add_library(tranca_bench_common OBJECT support/main.cpp ${basic_suite})
+file(GLOB core_suite CONFIGURE_DEPENDS suite/*.cpp)
+add_library(tranca_bench_common OBJECT support/main.cpp ${core_suite})
 target_link_libraries(tranca_bench_common PUBLIC tranca_bench_support)
 tranca_warnings(tranca_bench_common)
 
@@ -61,9 +61,8 @@ if(NOT TRANCA_BUILD_CLIENT)
   return()
 endif()
 
-file(GLOB client_suite RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" CONFIGURE_DEPENDS suite/*.cpp)
-list(REMOVE_ITEM client_suite ${basic_suite})
-add_executable(tranca_bench ${client_suite})
+file(GLOB managed_suite CONFIGURE_DEPENDS managed/*.cpp)
+add_executable(tranca_bench ${managed_suite})
 target_link_libraries(tranca_bench PRIVATE tranca_bench_common tranca::tranca)
 tranca_warnings(tranca_bench)
 

@@ -1,41 +1,24 @@
-# Builds one program from each source file. tests/system/examples runs them and checks their output.
-file(GLOB examples CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cpp)
-list(TRANSFORM examples REPLACE "[.]cpp$" "")
+# Builds one program from each source file. The tests run them and check their output.
 
-# Only asio_server needs standalone Asio (libasio-dev on Debian).
-find_path(ASIO_INCLUDE_DIR asio.hpp)
-if(ASIO_INCLUDE_DIR)
-  tranca_asio_sources(asio_server.cpp)
-else()
-  list(REMOVE_ITEM examples asio_server)
-endif()
-
-# These examples use Linux or POSIX system calls directly.
-if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
-  list(REMOVE_ITEM examples failure_modes)
-endif()
-if(WIN32)
-  list(REMOVE_ITEM examples end_on_sigterm event_loop)
-endif()
-
-if(TRANCA_BUILD_CLIENT)
-  add_subdirectory(cxx17_application)
-else()
-  list(FILTER examples INCLUDE REGEX "^basic_")
-endif()
-
-foreach(example IN LISTS examples)
-  add_executable(tranca_example_${example} ${example}.cpp)
-  set_target_properties(tranca_example_${example} PROPERTIES OUTPUT_NAME ${example})
-  target_link_libraries(tranca_example_${example} PRIVATE tranca::basic)
-  if(NOT example MATCHES "^basic_")
-    target_link_libraries(tranca_example_${example} PRIVATE tranca::tranca)
-  endif()
-  tranca_warnings(tranca_example_${example})
+function(tranca_add_example target source library)
+  cmake_path(GET source STEM name)
+  add_executable(${target} ${source})
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name})
+  target_link_libraries(${target} PRIVATE ${library})
+  tranca_warnings(${target})
   if(COMMAND tranca_test_flags)
-    tranca_test_flags(tranca_example_${example})
+    tranca_test_flags(${target})
   endif()
+endfunction()
+
+foreach(example basic_lock basic_borrowed_context basic_calls_per_account)
+  tranca_add_example(tranca_example_${example} ${example}.cpp tranca::basic)
 endforeach()
 
-find_package(Threads REQUIRED)
-target_link_libraries(tranca_example_basic_calls_per_account PRIVATE Threads::Threads)
+if(TRANCA_BUILD_CLIENT)
+  add_subdirectory(managed)
+  # This example ends with the managed locks, and uses Linux system calls directly.
+  if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::tranca)
+  endif()
+endif()

@@ -20,7 +20,7 @@
 #include <thread>
 
 #include <tranca/basic.hpp>
-#include <tranca/testing.hpp>
+#include <tranca/managed/testing.hpp>
 #include <tranca/managed.hpp>
 
 using namespace std::chrono_literals;

@@ -39,6 +39,7 @@ endif()
 set(TRANCA_UNITY_TESTS ${unity_tests} CACHE INTERNAL "Seen by every directory that adds tests")
 
 find_path(ASIO_INCLUDE_DIR asio.hpp)
+find_program(PYTHON3 python3)
 
 # Test code takes longer to compile than to run, so it is not optimized. The library keeps its own flags.
 function(tranca_test_flags target)
@@ -50,7 +51,7 @@ function(tranca_test_flags target)
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# Configures a target of tests or fixtures, whose sources implicitly include support/internals.hpp. With BASIC_TIER, the
+# Configures a target of tests or fixtures, whose sources implicitly include managed/support/internals.hpp. With BASIC_TIER, the
 # target is compiled as that C++ standard, does not depend on the client tier, and includes only support/common.hpp.
 #
 #   tranca_test_code(TARGET [BASIC_TIER 17|20])
@@ -146,8 +147,16 @@ if(TRANCA_EXTENDED_TESTS)
 endif()
 
 if(TRANCA_BUILD_CLIENT)
-  tranca_add_test_directories(unit contract features net)
-  if(TRANCA_EXTENDED_TESTS)
-    tranca_add_test_directories(system docs timing verify)
+  tranca_add_test_directories(checks managed)
+endif()
+
+# These directories test the core and the managed locks together.
+if(TRANCA_BUILD_CLIENT AND TRANCA_EXTENDED_TESTS)
+  tranca_add_test_directories(docs portability verify)
+  if(TRANCA_BUILD_EXAMPLES)
+    tranca_add_test_directories(examples)
+  endif()
+  if(TRANCA_INSTALL AND NOT TRANCA_SANITIZE)
+    tranca_add_test_directories(package)
   endif()
 endif()

@@ -4,7 +4,7 @@
 
 #include <stdexcept>
 
-#include <tranca/testing.hpp>
+#include <tranca/managed/testing.hpp>
 
 #include "support/deadline.hpp"
 #include "support/market.hpp"

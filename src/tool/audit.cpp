@@ -12,9 +12,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <tranca/mutex.hpp>
-#include <tranca/semaphore.hpp>
-#include <tranca/shared_mutex.hpp>
+#include <tranca/managed/mutex.hpp>
+#include <tranca/managed/semaphore.hpp>
+#include <tranca/managed/shared_mutex.hpp>
 
 #include "lookup.hpp"
 #include "text.hpp"

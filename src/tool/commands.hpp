@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include <tranca/client.hpp>
-#include <tranca/inspect.hpp>
-#include <tranca/options.hpp>
+#include <tranca/managed/client.hpp>
+#include <tranca/managed/inspect.hpp>
+#include <tranca/managed/options.hpp>
 
 namespace tranca::tool {
 

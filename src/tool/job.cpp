@@ -13,10 +13,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <tranca/async.hpp>
-#include <tranca/mutex.hpp>
-#include <tranca/semaphore.hpp>
-#include <tranca/shared_mutex.hpp>
+#include <tranca/managed/async.hpp>
+#include <tranca/managed/mutex.hpp>
+#include <tranca/managed/semaphore.hpp>
+#include <tranca/managed/shared_mutex.hpp>
 
 #include "guardian.hpp"
 #include "lookup.hpp"

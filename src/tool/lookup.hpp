@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/inspect.hpp>
+#include <tranca/managed/inspect.hpp>
 
 #include "commands.hpp"
 

@@ -17,7 +17,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include <tranca/client.hpp>
+#include <tranca/managed/client.hpp>
 #include <tranca/detail/system/process_identity.hpp>
 
 #include "commands.hpp"

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/inspect.hpp>
+#include <tranca/managed/inspect.hpp>
 
 #include "process_tree.hpp"
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include <tranca/client.hpp>
+#include <tranca/managed/client.hpp>
 
 namespace tranca::tool {
 

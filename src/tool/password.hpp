@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include <tranca/client.hpp>
+#include <tranca/managed/client.hpp>
 
 namespace tranca::tool {
 

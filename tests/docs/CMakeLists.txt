@@ -6,7 +6,7 @@ set(patterns docs/*.md docs/primitives/*.md README.md examples/README.md include
              include/tranca/adapters/*.hpp)
 list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" ${patterns})
-list(REMOVE_ITEM pages include/tranca/opentelemetry.hpp) # package_opentelemetry fetches the SDK and compiles that example.
+list(REMOVE_ITEM pages include/tranca/managed/opentelemetry.hpp) # package_opentelemetry fetches the SDK and compiles that example.
 if(NOT TARGET tranca_redis_plus_plus) # tests/redis_plus_plus reports that it is missing.
   list(REMOVE_ITEM pages docs/redis-plus-plus.md)
 endif()

@@ -27,15 +27,6 @@ tranca_test_flags(tranca_test_support)
 tranca_warnings(tranca_test_support)
 tranca_sanitize(tranca_test_support)
 
-# Precompiles the headers that every test of the client tier includes.
-if(TRANCA_BUILD_CLIENT)
-  add_library(tranca_test_headers OBJECT headers.cpp)
-  target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
-  tranca_warnings(tranca_test_headers)
-  tranca_test_flags(tranca_test_headers)
-  target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/managed.hpp> <support/internals.hpp>)
-endif()
-
 if(TRANCA_VIRTUAL_TIME)
   add_subdirectory(virtual_time)
 endif()

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <tranca/basic/guard.hpp>
-#include <tranca/guard.hpp>
+#include <tranca/managed/guard.hpp>
 
 namespace tranca::faults_test {
 

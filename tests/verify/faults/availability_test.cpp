@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/topology/slot_map.hpp>
+#include <tranca/managed/detail/topology/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
 #include "support/sentinel_set.hpp"

@@ -12,7 +12,7 @@
 #include <set>
 #include <thread>
 
-#include <tranca/async.hpp>
+#include <tranca/managed/async.hpp>
 
 #include "support/deadline.hpp"
 

@@ -23,7 +23,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include <tranca/async.hpp>
+#include <tranca/managed/async.hpp>
 #include <tranca/basic.hpp>
 #include <tranca/managed.hpp>
 

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/client.hpp>
+#include <tranca/managed/client.hpp>
 
 #include "fuzz.hpp"
 

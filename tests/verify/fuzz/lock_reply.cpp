@@ -1,7 +1,7 @@
 // Feeds arbitrary replies to the acquisition of each primitive, which must terminate and never return a partial grant.
 #include <vector>
 
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/managed/detail/net/connection.hpp>
 
 #include "primitives.hpp"
 

@@ -2,7 +2,7 @@
 // message may cause an exception, and only a complete notification with the latest request's stamp may grant the lock.
 #include <vector>
 
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/managed/detail/net/connection.hpp>
 
 #include "primitives.hpp"
 

@@ -3,8 +3,8 @@
 
 #include <span>
 
-#include <tranca/detail/protocol/acquisition.hpp>
-#include <tranca/detail/runtime/lock.hpp>
+#include <tranca/managed/detail/protocol/acquisition.hpp>
+#include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed.hpp>
 
 #include "fuzz.hpp"

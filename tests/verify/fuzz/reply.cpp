@@ -1,9 +1,9 @@
 // Fuzzes the reply parser and the accessors of a reply, which must either succeed or fail with errc::protocol.
-#include <tranca/command.hpp>
-#include <tranca/detail/protocol/failure.hpp>
-#include <tranca/detail/topology/slot_map.hpp>
+#include <tranca/managed/command.hpp>
+#include <tranca/managed/detail/protocol/failure.hpp>
+#include <tranca/managed/detail/topology/slot_map.hpp>
 
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/managed/detail/net/connection.hpp>
 
 #include "fuzz.hpp"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/managed/detail/net/connection.hpp>
 
 #include "fuzz.hpp"
 

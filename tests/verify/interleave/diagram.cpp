@@ -1,7 +1,7 @@
 #include "verify/interleave/diagram.hpp"
 
-#include <tranca/detail/protocol/mutex_protocol.hpp>
-#include <tranca/detail/protocol/permit_protocol.hpp>
+#include <tranca/managed/detail/protocol/mutex_protocol.hpp>
+#include <tranca/managed/detail/protocol/permit_protocol.hpp>
 
 #include "support/resp.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <sys/socket.h>
 
-#include "support/script_calls.hpp"
+#include "managed/support/script_calls.hpp"
 
 #include "support/resp.hpp"
 #include "verify/interleave/diagram.hpp"

@@ -1,5 +1,5 @@
 // Searches the interleavings of two or three mutex clients, with and without faults.
-#include <tranca/detail/runtime/lease.hpp>
+#include <tranca/managed/detail/runtime/lease.hpp>
 
 #include "verify/interleave/interleave_fixture.hpp"
 

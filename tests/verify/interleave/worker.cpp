@@ -1,7 +1,7 @@
 #include "verify/interleave/worker.hpp"
 
-#include <tranca/detail/runtime/client_state.hpp>
-#include <tranca/detail/runtime/io_loop.hpp>
+#include <tranca/managed/detail/runtime/client_state.hpp>
+#include <tranca/managed/detail/runtime/io_loop.hpp>
 
 namespace tranca::interleave {
 

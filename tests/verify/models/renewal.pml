@@ -1,4 +1,4 @@
-/* Shows why neither a renewal nor a repeated acquire may shorten the TTL of a lock (src/lua/mutex_*.lua).
+/* Shows why neither a renewal nor a repeated acquire may shorten the TTL of a lock (src/managed/lua/mutex_*.lua).
  *
  * One client acquires the lock and extends its lease with a short or a long TTL. The server may execute any request
  * that was ever sent, at any time, in any order, repeatedly or never. A second client takes the lock if it is free.

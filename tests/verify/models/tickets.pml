@@ -1,4 +1,4 @@
-/* Models the wait queue of a mutex (src/lua/mutex_*.lua and detail/protocol/acquisition.ipp). A ticket is a waiter's
+/* Models the wait queue of a mutex (src/managed/lua/mutex_*.lua and detail/protocol/acquisition.ipp). A ticket is a waiter's
  * entry in that queue.
  *
  * Each of the N clients represents one owner token. The server may execute any request that was ever sent, at any time,

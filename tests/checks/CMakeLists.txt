@@ -1,0 +1,16 @@
+# Checks the source tree itself: its layers, links, generated files and setup scripts.
+tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:tranca,INCLUDE_DIRECTORIES>,:>"
+                 "${CMAKE_CURRENT_SOURCE_DIR}/check_layers")
+tranca_add_check(check_layers_can_fail "${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test")
+tranca_add_check(mutants_are_current "${PROJECT_SOURCE_DIR}/tests/verify/mutants/run" --check)
+if(PYTHON3)
+  tranca_add_check(check_docs "${CMAKE_CURRENT_SOURCE_DIR}/check_docs")
+  tranca_add_check(lua_scripts_are_current "${PROJECT_SOURCE_DIR}/src/managed/lua/generate" --check)
+else()
+  tranca_add_skipped(check_docs python3)
+  tranca_add_skipped(lua_scripts_are_current python3)
+endif()
+tranca_add_check(check_setup "${CMAKE_CURRENT_SOURCE_DIR}/check_setup")
+if(TRANCA_CCACHE AND TRANCA_CCACHE IN_LIST CMAKE_CXX_COMPILER_LAUNCHER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  tranca_add_check(check_ccache "${CMAKE_CURRENT_SOURCE_DIR}/check_ccache" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
+endif()
