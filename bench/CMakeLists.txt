@@ -1,4 +1,4 @@
-# Builds the programs that bench/run starts. tranca_bench_basic has the workloads in suite/, which measure the core, and
+# Builds the programs that bench/run starts. tranca_bench_core has the workloads in suite/, which measure the core, and
 # tranca_bench adds those in managed/. New files are picked up automatically.
 
 find_package(benchmark QUIET)
@@ -54,8 +54,8 @@ add_library(tranca_bench_common OBJECT support/main.cpp ${core_suite})
 target_link_libraries(tranca_bench_common PUBLIC tranca_bench_support)
 tranca_warnings(tranca_bench_common)
 
-add_executable(tranca_bench_basic)
-target_link_libraries(tranca_bench_basic PRIVATE tranca_bench_common)
+add_executable(tranca_bench_core)
+target_link_libraries(tranca_bench_core PRIVATE tranca_bench_common)
 
 if(NOT TRANCA_BUILD_CLIENT)
   return()

@@ -11,7 +11,7 @@ function(tranca_add_example target source library)
   endif()
 endfunction()
 
-foreach(example basic_lock basic_borrowed_context basic_calls_per_account)
+foreach(example first_lock borrowed_context calls_per_account)
   tranca_add_example(tranca_example_${example} ${example}.cpp tranca::basic)
 endforeach()
 

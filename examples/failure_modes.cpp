@@ -19,9 +19,9 @@
 #include <string>
 #include <thread>
 
-#include <tranca/basic.hpp>
-#include <tranca/managed/testing.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/managed/testing.hpp>
+#include <tranca/tranca.hpp>
 
 using namespace std::chrono_literals;
 using namespace tranca::basic;

@@ -51,15 +51,15 @@ function(tranca_test_flags target)
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# Configures a target of tests or fixtures, whose sources implicitly include managed/support/internals.hpp. With BASIC_TIER, the
+# Configures a target of tests or fixtures, whose sources implicitly include managed/support/internals.hpp. With CORE, the
 # target is compiled as that C++ standard, does not depend on the client tier, and includes only support/common.hpp.
 #
-#   tranca_test_code(TARGET [BASIC_TIER 17|20])
+#   tranca_test_code(TARGET [CORE 17|20])
 function(tranca_test_code target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "BASIC_TIER" "")
-  if(arg_BASIC_TIER)
-    set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_BASIC_TIER} CXX_STANDARD_REQUIRED ON)
-    # tranca/basic.hpp is left out, so that editing it does not recompile gmock.
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CORE" "")
+  if(arg_CORE)
+    set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_CORE} CXX_STANDARD_REQUIRED ON)
+    # tranca/tranca.hpp is left out, so that editing it does not recompile gmock.
     target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
   else()
     target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt)
@@ -100,9 +100,9 @@ endfunction()
 
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
 #
-#   tranca_add_tests(NAME pattern... [BASIC_TIER 17|20] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
+#   tranca_add_tests(NAME pattern... [CORE 17|20] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "BASIC_TIER;SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "CORE;SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
   tranca_test_code(${name} ${ARGN}) # Each of these two ignores the arguments that it does not know.
@@ -140,7 +140,7 @@ if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 
 add_subdirectory(support)
-tranca_add_test_directories(basic)
+tranca_add_test_directories(core)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
   tranca_add_test_directories(redis_plus_plus)

@@ -18,7 +18,7 @@
 #include <tranca/managed/semaphore.hpp>
 
 #include "support/library.hpp"
-#include "support/with_basic.hpp"
+#include "support/with_core.hpp"
 
 namespace tranca::bench {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include <tranca/basic/options.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca::bench {
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 #include "support/raw_connection.hpp"
 

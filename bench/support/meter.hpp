@@ -9,7 +9,7 @@
 #include "support/servers.hpp"
 #include "support/workload.hpp"
 #include <benchmark/benchmark.h>
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca::bench {
 

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include <tranca/basic/options.hpp>
-#include <tranca/basic/reply.hpp>
+#include <tranca/options.hpp>
+#include <tranca/reply.hpp>
 
 namespace tranca::bench {
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include <tranca/basic/options.hpp>
+#include <tranca/options.hpp>
 
 #include "support/child_process.hpp"
 

@@ -16,7 +16,7 @@
 #include <thread>
 #include <vector>
 
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca::bench {
 

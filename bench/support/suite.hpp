@@ -16,7 +16,7 @@
 #include <benchmark/benchmark.h>
 
 #include "support/raw_hiredis.hpp"
-#include "support/with_basic.hpp"
+#include "support/with_core.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {

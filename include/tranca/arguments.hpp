@@ -3,7 +3,7 @@
 /// @file
 /// The commands that an application passes to either tier.
 
-#include <tranca/detail/common/require_cxx17.hpp>
+#include <tranca/detail/util/require_cxx17.hpp>
 
 #include <cstddef>
 #include <initializer_list>

@@ -3,14 +3,14 @@
 /// @file
 /// The exceptions of both tiers.
 
-#include <tranca/detail/common/require_cxx17.hpp>
+#include <tranca/detail/util/require_cxx17.hpp>
 
 #include <memory>
 #include <string>
 #include <string_view>
 #include <system_error>
 
-#include <tranca/detail/common/error_table.hpp>
+#include <tranca/detail/util/error_table.hpp>
 #include <tranca/errc.hpp>
 
 namespace tranca {

@@ -3,8 +3,8 @@
 /// @file
 /// The version of the library.
 
-#include <tranca/detail/common/require_cxx17.hpp>
 #include <tranca/detail/system/visibility.hpp>
+#include <tranca/detail/util/require_cxx17.hpp>
 
 /// The major version, which changes when compatibility is broken.
 #define TRANCA_VERSION_MAJOR 3

@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include <tranca/basic.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/tranca.hpp>
 
 using namespace std::chrono_literals;
 

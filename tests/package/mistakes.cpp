@@ -1,8 +1,8 @@
 // Common mistakes that must not compile, or at least get a warning. check_mistakes verifies the error messages.
 #include <mutex>
 
-#include <tranca/basic.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/tranca.hpp>
 
 void work(const tranca::client& redis, const tranca::mutex& lock) {
     if (lock.try_acquire()) return;

@@ -14,8 +14,8 @@
 #include <stdexcept>
 #include <thread>
 
-#include <tranca/basic.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/tranca.hpp>
 
 #define REQUIRE(...) require(static_cast<bool>(__VA_ARGS__), #__VA_ARGS__, __LINE__)
 

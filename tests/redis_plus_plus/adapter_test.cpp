@@ -3,7 +3,7 @@
 
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "basic/basic_fixture.hpp"
+#include "core/core_fixture.hpp"
 #include "support/cluster_fixture.hpp"
 #include "support/sentinel_fixture.hpp"
 

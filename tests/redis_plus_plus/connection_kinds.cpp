@@ -1,7 +1,7 @@
-// Runs the contract suite of tests/basic/contract on redis-plus-plus.
+// Runs the contract suite of tests/core/contract on redis-plus-plus.
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "basic/contract/connection_fixture.hpp"
+#include "core/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 

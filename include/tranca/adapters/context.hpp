@@ -6,7 +6,7 @@
 #include <memory>
 
 #include <tranca/adapters/detail/borrowed_context.hpp>
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

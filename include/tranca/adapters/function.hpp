@@ -11,7 +11,7 @@
 
 #include <tranca/adapters/detail/forwarding_session.hpp>
 #include <tranca/adapters/thread_safety.hpp>
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -7,7 +7,7 @@
 
 #include <tranca/adapters/detail/application_pool.hpp>
 #include <tranca/adapters/thread_safety.hpp>
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -8,7 +8,7 @@
 
 #include <tranca/adapters/detail/redis_plus_plus_request.hpp>
 #include <tranca/adapters/function.hpp>
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

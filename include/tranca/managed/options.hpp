@@ -18,7 +18,7 @@
 #include <string_view>
 #include <type_traits>
 
-#include <tranca/detail/common/durations.hpp>
+#include <tranca/detail/util/durations.hpp>
 #include <tranca/time.hpp>
 
 namespace tranca::inline TRANCA_ABI {

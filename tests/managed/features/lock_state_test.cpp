@@ -1,7 +1,7 @@
 // Tests the administrative functions inspect(), find_locks() and force_release().
 #include <unistd.h>
 
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 #include "managed/features/mutex_fixture.hpp"
 

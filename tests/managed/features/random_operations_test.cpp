@@ -6,7 +6,7 @@
 // TRANCA_TEST_SEED replays. A failure prints its steps.
 #include <fmt/ranges.h>
 
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca::testing {
 namespace {

@@ -1,6 +1,6 @@
 // guard::transaction() and guard::commit(), which mean the same in both tiers.
-#include "basic/basic_fixture.hpp"
-#include "basic/spellings.hpp"
+#include "core/core_fixture.hpp"
+#include "core/spellings.hpp"
 #include "managed/features/mutex_fixture.hpp"
 
 namespace tranca::testing {

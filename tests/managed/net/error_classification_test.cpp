@@ -1,5 +1,5 @@
 // Both tiers report the same failure with the same reason(), temporary() and in_doubt().
-#include "basic/basic_fixture.hpp"
+#include "core/core_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -3,8 +3,8 @@
 #include <netdb.h>
 #include <netinet/in.h>
 
-#include <tranca/basic.hpp>
 #include <tranca/managed/detail/net/connection.hpp>
+#include <tranca/tranca.hpp>
 
 #include "support/documented_acl.hpp"
 #include "support/sentinel_fixture.hpp"

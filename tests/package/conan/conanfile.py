@@ -1,4 +1,4 @@
-# Builds and runs the consumer in ../find_package, or with C++17 that in ../basic_only, against the newly created package.
+# Builds and runs the consumer in ../find_package, or with C++17 that in ../core_only, against the newly created package.
 import os
 
 from conan import ConanFile
@@ -18,7 +18,7 @@ class Consumer(ConanFile):
 
     def build(self):
         cmake = CMake(self)
-        cmake.configure(build_script_folder="../find_package" if valid_min_cppstd(self, 20) else "../basic_only")
+        cmake.configure(build_script_folder="../find_package" if valid_min_cppstd(self, 20) else "../core_only")
         cmake.build()
 
     def test(self):

@@ -1,7 +1,7 @@
 // A guard of either tier, so that one worker can exercise both.
 #pragma once
 
-#include <tranca/basic/guard.hpp>
+#include <tranca/guard.hpp>
 #include <tranca/managed/guard.hpp>
 
 namespace tranca::faults_test {

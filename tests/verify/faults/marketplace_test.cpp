@@ -4,7 +4,7 @@
 //     market            hash from each listed item to its seller
 //     funds             hash from each user to its money
 //     inventory:USER    set of items
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 namespace tranca::testing {
 namespace {

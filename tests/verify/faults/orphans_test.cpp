@@ -1,6 +1,6 @@
 // Threads use basic locks and permits while random faults strike. The checker `no_orphans_after_recovery` then requires
 // that one more lock operation on the healthy server leaves exactly the locks that are still in use.
-#include "basic/basic_fixture.hpp"
+#include "core/core_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -88,7 +88,7 @@ any_guard worker::acquire(turn next, milliseconds wait) {
 
 any_guard worker::acquire_blocking(milliseconds wait) {
     const stallable_thread::waiting scope{self_};
-    if (const auto* const lock = std::get_if<basic_lock>(&turn_->from))
+    if (const auto* const lock = std::get_if<first_lock>(&turn_->from))
         return {.basic_tier = (*lock)->try_acquire_for(wait)};
     return {.client_tier = std::get<acquirable>(turn_->from).try_acquire_for(wait, stop_)};
 }

@@ -14,7 +14,7 @@ namespace tranca::faults_test {
 using namespace std::chrono_literals;
 
 template <class Lock>
-static basic_lock share(const Lock& lock) {
+static first_lock share(const Lock& lock) {
     return std::make_shared<Lock>(lock);
 }
 

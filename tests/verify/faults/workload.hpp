@@ -23,9 +23,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include <tranca/managed/async.hpp>
-#include <tranca/basic.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/managed/async.hpp>
+#include <tranca/tranca.hpp>
 
 template <>
 struct nlohmann::adl_serializer<std::chrono::milliseconds> {
@@ -91,12 +91,12 @@ inline constexpr const char* large_value_key = "large_value";
 /// An executor that runs a completion on the library's thread.
 inline void run_inline(const std::function<void()>& completion) { completion(); }
 
-using basic_lock = std::shared_ptr<const basic::acquirable>;
+using first_lock = std::shared_ptr<const basic::acquirable>;
 
 /// The lock and options for one acquisition.
 struct turn {
     std::vector<std::string> names;
-    std::variant<acquirable, basic_lock> from;
+    std::variant<acquirable, first_lock> from;
     std::int64_t permits{0};                   // of a semaphore
     std::optional<shared_mutex> upgradable{};  // set if the holder can upgrade or downgrade
     bool shared{false};

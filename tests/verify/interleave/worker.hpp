@@ -9,7 +9,7 @@
 // The client's I/O thread is kept busy, so that the stepped thread does all I/O and no lease is renewed.
 #pragma once
 
-#include <tranca/basic.hpp>
+#include <tranca/tranca.hpp>
 
 #include "verify/interleave/diagram.hpp"
 #include "verify/interleave/gate.hpp"

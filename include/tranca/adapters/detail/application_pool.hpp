@@ -10,7 +10,7 @@
 #include <vector>
 
 #include <tranca/adapters/detail/lent_round_trip.hpp>
-#include <tranca/detail/basic/session.hpp>
+#include <tranca/detail/session/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include <tranca/adapters/detail/lent_round_trip.hpp>
-#include <tranca/detail/basic/fifo_condition.hpp>
-#include <tranca/detail/basic/process_local.hpp>
-#include <tranca/detail/basic/session.hpp>
+#include <tranca/detail/session/session.hpp>
+#include <tranca/detail/util/fifo_condition.hpp>
+#include <tranca/detail/util/process_local.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/basic/session.hpp>
-#include <tranca/detail/common/scripted_transaction.hpp>
+#include <tranca/detail/protocol/scripted_transaction.hpp>
+#include <tranca/detail/session/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

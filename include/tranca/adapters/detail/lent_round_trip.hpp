@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/detail/basic/round_trip.hpp>
+#include <tranca/detail/session/round_trip.hpp>
 #include <tranca/detail/system/process_identity.hpp>
 
 namespace tranca {

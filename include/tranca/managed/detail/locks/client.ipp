@@ -1,6 +1,6 @@
 #include <tranca/managed/client.hpp>
 
-#include <tranca/detail/common/hiredis.hpp>
+#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
 namespace tranca::inline TRANCA_ABI {

@@ -2,9 +2,9 @@
 
 // Classifies errors and decides when to retry, based on the table in common/error_table.hpp.
 
-#include <tranca/managed/command.hpp>
-#include <tranca/detail/common/error_reply.hpp>
+#include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/command.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {

@@ -4,12 +4,12 @@
 
 #include <fmt/format.h>
 
+#include <tranca/detail/util/parsing.hpp>
+#include <tranca/detail/util/strings.hpp>
+#include <tranca/error.hpp>
 #include <tranca/managed/command.hpp>
-#include <tranca/detail/common/parsing.hpp>
-#include <tranca/detail/common/strings.hpp>
 #include <tranca/managed/detail/util/exceptions.hpp>
 #include <tranca/managed/endpoint.hpp>
-#include <tranca/error.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {
 

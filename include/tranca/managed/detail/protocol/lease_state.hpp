@@ -17,7 +17,7 @@
 
 #include <utility>
 
-#include <tranca/detail/common/ownership.hpp>
+#include <tranca/detail/protocol/ownership.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
 #include <tranca/managed/guard.hpp>
 

@@ -13,10 +13,10 @@
 
 #include <array>
 
-#include <tranca/detail/common/lease_margin.hpp>
+#include <tranca/detail/protocol/lease_margin.hpp>
+#include <tranca/error.hpp>
 #include <tranca/managed/detail/util/hash.hpp>
 #include <tranca/managed/detail/util/lease_clock.hpp>
-#include <tranca/error.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include <tranca/detail/common/ownership.hpp>
+#include <tranca/detail/protocol/ownership.hpp>
 #include <tranca/managed/detail/protocol/fence.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
 #include <tranca/managed/detail/protocol/scripts.hpp>

@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/protocol/reply_parser.hpp>
 
-#include <tranca/detail/common/hiredis.hpp>
+#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/managed/detail/util/internals.hpp>
 
 namespace tranca::inline TRANCA_ABI {

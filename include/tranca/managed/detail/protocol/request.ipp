@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/common/command_arguments.hpp>
+#include <tranca/detail/protocol/command_arguments.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 

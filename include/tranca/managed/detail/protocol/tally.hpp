@@ -1,6 +1,6 @@
 #pragma once
 
-#include <tranca/detail/common/ownership.hpp>
+#include <tranca/detail/protocol/ownership.hpp>
 #include <tranca/managed/detail/protocol/failure.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {

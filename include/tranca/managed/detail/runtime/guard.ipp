@@ -1,6 +1,6 @@
 #include <tranca/managed/guard.hpp>
 
-#include <tranca/detail/common/scripted_transaction.hpp>
+#include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 
 namespace tranca::inline TRANCA_ABI {

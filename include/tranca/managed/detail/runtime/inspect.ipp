@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/runtime/inspect.hpp>
 
-#include <tranca/detail/common/check_and_delete.hpp>
+#include <tranca/detail/protocol/check_and_delete.hpp>
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 

@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-#include <tranca/detail/common/command_arguments.hpp>
+#include <tranca/detail/protocol/command_arguments.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {
 

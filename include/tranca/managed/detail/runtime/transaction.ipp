@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-#include <tranca/detail/common/scripted_transaction.hpp>
+#include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail {

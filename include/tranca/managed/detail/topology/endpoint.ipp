@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/common/url.hpp>
+#include <tranca/detail/protocol/url.hpp>
+#include <tranca/detail/system/resolver.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
-#include <tranca/detail/system/resolver.hpp>
 #include <tranca/managed/detail/system/system.hpp>
 
 namespace tranca::inline TRANCA_ABI {

@@ -11,7 +11,7 @@
 #include <stop_token>
 #include <thread>
 
-#include <tranca/detail/common/durations.hpp>
+#include <tranca/detail/util/durations.hpp>
 #include <tranca/managed/detail/system/system.hpp>
 #include <tranca/managed/detail/util/exceptions.hpp>
 #include <tranca/managed/detail/util/fork_safety.hpp>

@@ -1,0 +1,216 @@
+// One thread acquires and releases each basic primitive. Its baseline sends the same commands through raw hiredis,
+// except that it runs scripts with the slightly cheaper EVALSHA.
+//
+// In basic_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms, whereas
+// the baseline has a connection per thread.
+
+#include <atomic>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include <tranca/tranca.hpp>
+
+#include "support/suite.hpp"
+
+namespace tranca::bench {
+namespace {
+
+class naive_baseline final : public set_nx_lock {
+public:
+    using set_nx_lock::set_nx_lock;
+
+private:
+    bool try_acquire() override { return redis_.call({"SETNX", key_, token_}).integer() == 1; }
+};
+
+class timeout_baseline final : public set_nx_lock {
+public:
+    using set_nx_lock::set_nx_lock;
+
+private:
+    bool try_acquire() override {
+        return redis_.call({"SETNX", key_, token_}).integer() == 1 &&
+               redis_.call({"PEXPIRE", key_, ttl_}).integer() == 1;
+    }
+};
+
+// Base class of the baselines for the book's semaphores. They run uncontended, so they need not handle a full
+// semaphore.
+class semaphore_baseline : public lock {
+public:
+    semaphore_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : redis_(redis),
+          holders_(name),
+          lease_(settings.lease),
+          release_script_(redis.load("local score = redis.call('ZSCORE', KEYS[1], ARGV[1]) "
+                                     "if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end "
+                                     "redis.call('ZREM', KEYS[1], ARGV[1]) "
+                                     "return score and tonumber(score) > tonumber(ARGV[2]) and 1 or 0")) {}
+
+protected:
+    // As in "Redis in Action", scores are the client's wall-clock time in seconds.
+    static std::string seconds_ago(milliseconds time) {
+        const auto time_point = std::chrono::system_clock::now() - time;
+        return fmt::format("{:.6f}", std::chrono::duration<double>(time_point.time_since_epoch()).count());
+    }
+
+    raw_connection& redis_;
+    std::string holders_;
+    milliseconds lease_;
+    std::string release_script_;
+    std::string token_;
+};
+
+class clock_baseline final : public semaphore_baseline {
+public:
+    using semaphore_baseline::semaphore_baseline;
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.send({"MULTI"});
+        redis_.send({"ZREMRANGEBYSCORE", holders_, "-inf", seconds_ago(lease_)});
+        redis_.send({"ZADD", holders_, seconds_ago({}), token_});
+        redis_.send({"ZRANK", holders_, token_});
+        redis_.call({"EXEC"});
+    }
+
+    bool release() override {
+        return redis_.call({"EVALSHA", release_script_, "1", holders_, token_, seconds_ago(lease_)}).integer() == 1;
+    }
+};
+
+class fair_baseline : public semaphore_baseline {
+public:
+    using semaphore_baseline::semaphore_baseline;
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.send({"MULTI"});
+        redis_.send({"ZREMRANGEBYSCORE", holders_, "-inf", seconds_ago(lease_)});
+        redis_.send({"ZINTERSTORE", owners_, "2", owners_, holders_, "WEIGHTS", "1", "0"});
+        redis_.send({"INCR", counter_});
+        const auto number = redis_.call({"EXEC"})[2].integer();
+        redis_.send({"MULTI"});
+        redis_.send({"ZADD", holders_, seconds_ago({}), token_});
+        redis_.send({"ZADD", owners_, std::to_string(number), token_});
+        redis_.send({"ZRANK", owners_, token_});
+        redis_.call({"EXEC"});
+    }
+
+    bool release() override {
+        return redis_.call({"EVALSHA", release_script_, "2", holders_, owners_, token_, seconds_ago(lease_)})
+                   .integer() == 1;
+    }
+
+private:
+    std::string owners_ = holders_ + ":owner";
+    std::string counter_ = holders_ + ":counter";
+};
+
+class guarded_baseline final : public fair_baseline {
+public:
+    guarded_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : fair_baseline(redis, name, settings), helper_lock_(redis, name, settings) {}
+
+    void acquire() override {
+        redis_.call({"ZCOUNT", holders_, "(" + seconds_ago(lease_), "+inf"});
+        helper_lock_.acquire();
+        fair_baseline::acquire();
+        helper_lock_.release();
+    }
+
+private:
+    set_nx_lock helper_lock_;
+};
+
+class atomic_baseline final : public lock {
+public:
+    atomic_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : redis_(redis),
+          key_(name),
+          limit_(std::to_string(settings.limit)),
+          ttl_(std::to_string(settings.lease.count())) {}
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, limit_, ttl_});
+    }
+
+    bool release() override { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
+
+private:
+    raw_connection& redis_;
+    std::string key_;
+    std::string limit_;
+    std::string ttl_;
+    std::string token_;
+    std::string acquire_script_ = redis_.load(
+        "local time = redis.call('TIME') local now = time[1] * 1000 + math.floor(time[2] / 1000) "
+        "if redis.call('ZCOUNT', KEYS[1], now + 1, '+inf') >= tonumber(ARGV[2]) then return 0 end "
+        "redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1]) redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now) "
+        "return redis.call('PEXPIREAT', KEYS[1], redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2])");
+    std::string release_script_ = redis_.load(
+        "local time = redis.call('TIME') local now = time[1] * 1000 + math.floor(time[2] / 1000) "
+        "local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1]) redis.call('ZREM', KEYS[1], ARGV[1]) "
+        "local last = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2] "
+        "if last then redis.call('PEXPIREAT', KEYS[1], last) end "
+        "return expiry and tonumber(expiry) > now and 1 or 0");
+};
+
+template <class Primitive>
+Primitive make_basic(basic::connection& redis, const std::string& name, const client_settings& settings) {
+    if constexpr (std::is_same_v<Primitive, basic::naive_lock>) return {redis, name};
+    else if constexpr (std::is_constructible_v<Primitive, basic::connection&, std::string>)
+        return {redis, name, {.ttl = settings.lease}};
+    else return {redis, name, settings.limit, {.ttl = settings.lease}};
+}
+
+template <class Primitive, class Baseline>
+bool add_stage(const std::string& title) {
+    const auto make_client = [](const client_settings& settings) -> lock_factory {
+        const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+        return [=](const std::string& name) {
+            return std::make_unique<tranca_lock<Primitive>>(make_basic<Primitive>(*redis, name, settings));
+        };
+    };
+    return add("basic_" + title, {},
+               {raw_hiredis<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
+}
+
+const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &&
+                    add_stage<basic::timeout_lock, timeout_baseline>("timeout_lock") &&
+                    add_stage<basic::px_lock, set_nx_lock>("px_lock") &&
+                    add_stage<basic::clock_semaphore, clock_baseline>("clock_semaphore") &&
+                    add_stage<basic::fair_semaphore, fair_baseline>("fair_semaphore") &&
+                    add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
+                    add_stage<basic::atomic_semaphore, atomic_baseline>("atomic_semaphore");
+
+// A connection opens another context only when all are busy, so one warm-up cycle per thread could leave some to be
+// opened during the measurement. These threads keep sending until the slowest has completed several round trips.
+void open_contexts(basic::connection& redis, int count) {
+    constexpr int round_trips = 5;
+    std::atomic<int> unfinished{count};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < count; ++i) {
+        threads.emplace_back([&] {
+            for (int sent = 1; unfinished > 0; ++sent) {
+                redis.command({"PING"});
+                if (sent == round_trips) --unfinished;
+            }
+        });
+    }
+}
+
+lock_factory make_shared_connection(const client_settings& settings) {
+    const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+    open_contexts(*redis, settings.threads);
+    return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
+}
+
+const bool shared_connection =
+    add("basic_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
+        {raw_hiredis<set_nx_lock>(), {"tranca", make_shared_connection}});
+
+}  // namespace
+}  // namespace tranca::bench

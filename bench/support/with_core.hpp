@@ -1,0 +1,57 @@
+#pragma once
+
+// Adapts the basic tier to the `library` interface that workloads use.
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <tranca/tranca.hpp>
+
+#include "support/library.hpp"
+
+namespace tranca::bench {
+
+/// Adapts a primitive of either tier.
+template <class Primitive>
+class tranca_lock : public lock {
+public:
+    explicit tranca_lock(Primitive primitive) : primitive_(std::move(primitive)) {}
+
+    void acquire() override { held_ = primitive_.acquire(); }
+    bool release() override { return held_.release() == release_result::released; }
+
+protected:
+    Primitive primitive_;
+
+private:
+    decltype(primitive_.acquire()) held_;
+};
+
+/// A basic::px_lock that can also update data, which it does with reading() and commit().
+class committing_px_lock final : public tranca_lock<basic::px_lock> {
+public:
+    committing_px_lock(basic::connection& redis, const std::string& name, const client_settings& settings)
+        : tranca_lock(basic::px_lock{redis, name, {.ttl = settings.lease}}) {}
+
+    bool increment(const std::string& key) override {
+        auto held = primitive_.reading({{"GET", key}}).acquire();
+        try {
+            held.commit({{"SET", key, successor(held.replies()[0].text())}});
+            return true;
+        } catch (const lease_lost&) {
+            return false;
+        }
+    }
+};
+
+/// Returns basic::px_lock with its default pauses and one connection per thread.
+inline library tranca_px_lock() {
+    const auto make_client = [](const client_settings& settings) -> lock_factory {
+        const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+        return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
+    };
+    return {.name = "tranca_px_lock", .make_client = make_client, .thread_safe = false};
+}
+
+}  // namespace tranca::bench

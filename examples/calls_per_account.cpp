@@ -1,0 +1,56 @@
+// Limits each account to five concurrent calls, across all threads and processes that share one Redis.
+//
+//     calls_per_account [PORT]
+//
+// Six calls arrive for alice and two for bob. Start a second copy to see it share the limit, or end one with kill -9 to
+// see its permits return within three seconds.
+
+#include <chrono>
+#include <functional>
+#include <future>
+#include <iostream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// Streams a response for five seconds, which is longer than the TTL. The guard renews the permit in the meantime.
+std::string handle_call(tranca::basic::connection& redis, const std::string& account) {
+    const tranca::basic::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
+    const tranca::basic::renewing_guard permit{calls.try_acquire()};  // Released at the end of the scope.
+    if (permit.empty()) return "429 Too Many Requests";
+
+    for (int chunk = 0; chunk < 10; ++chunk) {
+        if (!permit) return "aborted, because the permit was lost";
+        std::this_thread::sleep_for(500ms);  // Stands in for sending a chunk.
+    }
+    return "200 OK";
+}
+
+void run_worker(tranca::basic::connection& redis, const std::string& account) {
+    const auto status = handle_call(redis, account);
+    std::cout << account + ": " + status + '\n' << std::flush;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    tranca::basic::connection_options options;
+    options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    options.command_timeout = 500ms;           // Leaves a renewal time for a retry.
+    tranca::basic::connection redis{options};  // All threads share it.
+
+    std::vector<std::future<void>> workers;
+    for (const char* const account : {"alice", "alice", "alice", "alice", "alice", "alice", "bob", "bob"})
+        workers.push_back(std::async(std::launch::async, run_worker, std::ref(redis), account));
+    for (auto& worker : workers)
+        worker.get();
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}

@@ -1,0 +1,239 @@
+#pragma once
+
+/// @file
+/// The interface that all locks and semaphores of the basic tier share.
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <tranca/connection.hpp>
+#include <tranca/detail/leases/claim_requests.hpp>
+#include <tranca/guard.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The default for the `stop` parameter of a wait.
+struct never_stop {
+    [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
+};
+
+}  // namespace detail
+
+namespace basic {
+
+/// The base class of all basic primitives. Each of them implements its algorithm in try_claim(), and this class adds
+/// waiting, error handling and the guard.
+///
+/// Waiting clients poll, more rarely as time goes on, so they are not served in FIFO order. A busy lock is reported as an
+/// empty guard. A failure is an error that names the key, and whose in_doubt() is true if the lock may remain taken
+/// until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
+///
+/// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline. To cancel
+/// it, pass a `std::stop_token` or any other object with a thread-safe `stop_requested()`. That is checked before each
+/// attempt, and at least every 50 ms in between.
+///
+/// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it, and a waiting thread
+/// does not occupy the connection between its attempts.
+class acquirable {
+public:
+    /// Destroys the primitive. Guards that were acquired through it stay valid.
+    virtual ~acquirable() = default;
+
+    /// Waits for as long as the lock is busy.
+    ///
+    /// @param stop Cancels the wait.
+    /// @return a guard that holds the lock.
+    /// @throws error with errc::stopped if the wait is canceled, so that the caller cannot go on without the lock.
+    /// @throws error if Redis is unavailable at the first attempt, or rejects a command permanently.
+    template <class Stop = detail::never_stop>
+    guard acquire(const Stop& stop = {}) const {
+        guard held = try_acquire_until((clock::time_point::max)(), stop);
+        if (!held.empty()) return held;
+        const auto outcome = store_->unconfirmed().empty() ? effect::none : effect::in_doubt;
+        throw store_->cannot("acquire", {errc::stopped, "the wait was canceled", outcome});
+    }
+
+    /// Makes a single attempt, without waiting for a holder. A stale connection is replaced if possible.
+    ///
+    /// @return a guard that holds the lock, or an empty guard if it is busy.
+    /// @throws error if Redis is unavailable or rejects a command.
+    guard try_acquire() const {
+        try {
+            return run_attempt(true);
+        } catch (const error& failure) {
+            throw store_->cannot("acquire", failure);
+        }
+    }
+
+    /// Makes an attempt, and repeats it until it succeeds or `wait` has passed.
+    ///
+    /// @param wait The timeout, which is rounded up to milliseconds.
+    /// @param stop Cancels the wait.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy or the wait was canceled.
+    /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
+    template <class Rep, class Period, class Stop = detail::never_stop>
+    guard try_acquire_for(std::chrono::duration<Rep, Period> wait, const Stop& stop = {}) const {
+        return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)), stop);
+    }
+
+    /// Makes an attempt, and repeats it until it succeeds or `deadline` has passed. An attempt that
+    /// has started is completed, so a slow server delays the return.
+    ///
+    /// @param deadline The time at which to give up, on any clock.
+    /// @param stop Cancels the wait.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy or the wait was canceled.
+    /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
+    template <class Clock, class Duration, class Stop = detail::never_stop>
+    guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
+        const auto start = clock::now();
+        detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
+        while (!stop.stop_requested()) {
+            try {
+                guard held = run_attempt(false);
+                if (!held.empty()) return held;
+                waiting.on_busy();
+            } catch (const error& failure) {
+                waiting.on_failure(store_->cannot("acquire", failure));
+            }
+            if (stop.stop_requested()) break;
+            const auto pause = waiting.next_pause(clock::now() - start, detail::time_left_until(deadline));
+            if (!pause) break;
+            sleep_unless_stopped(*pause, stop);
+        }
+        return {};
+    }
+
+    /// Releases a lock that any thread or process has detached from its guard. Takes one round trip.
+    ///
+    /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
+    /// @return the outcome as for guard::release(), which is release_result::not_held for an empty token.
+    release_result release(std::string token) const noexcept {
+        if (token.empty()) return release_result::not_held;
+        guard held{store_, std::move(token), (std::chrono::nanoseconds::max)()};
+        held.lease_.may_release_later = false;  // After a failure, someone may go on using the token.
+        const auto result = held.release();
+        held.abandon();
+        return result;
+    }
+
+    /// Sets the lease of a detached lock to the TTL of this object, counted from before the call. Takes one round trip.
+    ///
+    /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
+    /// @return true on success, or false if the token does not hold the lock.
+    /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
+    [[nodiscard]] bool extend(const std::string& token) const {
+        if (token.empty()) return false;
+        const auto lease_end = store_->extend_lease(token);
+        return detail::os::time_with_suspensions() < lease_end;
+    }
+
+    /// Returns the Redis key that records the holders.
+    [[nodiscard]] const std::string& main_key() const noexcept { return store_->key; }
+
+protected:
+    /// @cond INTERNAL
+    acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept
+        : store_(std::move(holders)), polling_(polling) {}
+    acquirable(const acquirable&) = default;
+    acquirable& operator=(const acquirable&) = default;
+
+    [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
+
+    /// Makes one attempt, and returns an empty guard if the lock is busy.
+    guard attempt() const {
+        check_permissions();
+        const auto kind = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
+        auto recovery = store_->begin(kind);
+        bool has_second_chance = true;
+        for (;;) {
+            // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts
+            // from before the request, so that it ends before the TTL.
+            const auto owner = store_->new_owner_token();
+            const auto lease_end = store_->new_lease_end();
+            const auto earlier_releases = store_->unconfirmed().finished_count();
+
+            detail::claim_requests requests{*store_, owner};
+            guard held;
+            try {
+                const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
+                if (is_granted) held = guard{store_, owner, lease_end, std::move(requests.replies)};
+            } catch (const error& failure) {
+                const bool may_be_granted = failure.in_doubt() || requests.has_begun();
+                if (may_be_granted) store_->release_later(owner);
+                const bool may_retry =
+                    recovery.on_failure(may_be_granted ? detail::with_effect(failure, effect::in_doubt) : failure);
+                if (may_retry) continue;
+                // After a timeout, the claim may still arrive later than its cleanup.
+                const bool is_cleaned_up = store_->unconfirmed().empty() && failure.reason() != errc::timeout;
+                throw detail::with_effect(failure, is_cleaned_up ? effect::none : recovery.outcome());
+            }
+            recovery.on_success();  // Repeats the unconfirmed releases.
+
+            // One of those releases may have freed the lock, or connecting may have used up the lease.
+            const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
+            if (has_second_chance && (may_be_free_now || is_expired(held))) {
+                has_second_chance = false;
+                continue;  // The destructor of `held` releases an expired lock.
+            }
+            require_unexpired(held);
+            return held;
+        }
+    }
+
+    static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
+
+    /// Releases a new guard and throws errc::timeout if its lease has already ended.
+    static void require_unexpired(guard& held) {
+        if (!is_expired(held)) return;
+        const bool may_remain = held.release() == release_result::unknown;
+        throw error(errc::timeout, "the lease had expired by the time it was granted",
+                    may_remain ? effect::in_doubt : effect::none);
+    }
+    /// @endcond
+
+private:
+    /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
+    virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
+
+    /// Lets guarded_semaphore take its helper lock around an attempt. `may_wait` allows it to wait briefly for that.
+    virtual guard run_attempt(bool /*may_wait*/) const { return attempt(); }
+
+    template <class Stop>
+    static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {
+        constexpr milliseconds stop_check_interval{50};
+        while (pause.count() > 0 && !stop.stop_requested()) {
+            const auto slice = std::min<clock::duration>(pause, stop_check_interval);
+            std::this_thread::sleep_for(slice);
+            pause -= slice;
+        }
+    }
+
+    // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
+    // connection starts by releasing an owner token that holds nothing.
+    void check_permissions() const {
+        auto& is_checked = store_->redis.may_release(store_->kind());
+        if (is_checked) return;
+        store_->query([this] { return store_->release(store_->new_owner_token()); });
+        is_checked = true;
+    }
+
+    // A command that the application's client has resent finds the lock taken by its own first execution. The book's
+    // semaphores are not affected, because they rank an owner token after adding it.
+    bool was_granted_before_resend(const std::string& owner) const {
+        if (!store_->redis.may_resend() || store_->kind() == detail::store_kind::permits) return false;
+        return store_->extend(owner) == detail::ownership::ours;
+    }
+
+    std::shared_ptr<const detail::holder_store> store_;
+    detail::poll_schedule polling_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

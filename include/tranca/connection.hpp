@@ -1,0 +1,166 @@
+#pragma once
+
+/// @file
+/// A thin wrapper around blocking hiredis contexts.
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <tranca/adapter.hpp>
+#include <tranca/arguments.hpp>
+#include <tranca/detail/recovery/recovery.hpp>
+#include <tranca/detail/session/owned_pool.hpp>
+#include <tranca/options.hpp>
+#include <tranca/reply.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+class holder_store;
+}
+
+namespace basic {
+
+/// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context, pool
+/// or client through an adapter.
+///
+/// @code
+/// tranca::basic::connection server{host, port};
+/// server.command({"SET", "greeting", "hello"});
+/// @endcode
+///
+/// Each request takes a context, makes one round trip, and gives the context back. The next request may get another
+/// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on a context
+/// has a timeout, and none raises SIGPIPE. On macOS and FreeBSD, that does not cover what a context factory writes
+/// itself, so ignore the signal if you use one there.
+///
+/// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if the
+/// server has closed them. **All addresses of a host name must lead to the same server.**
+///
+/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation. Its
+/// destructor sends nothing.
+///
+/// Threads may share a connection, and wait in FIFO order if all its contexts are in use. A connection must outlive the
+/// locks and guards that use it.
+class connection {
+public:
+    /// The name of a command followed by its arguments.
+    using arguments = tranca::arguments;
+
+    /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
+    /// It reports failure by returning null or a context with `err` set, or by throwing.
+    using context_factory = std::function<redisContext*()>;
+
+    /// Uses the server at `host` and `port`, with the default options.
+    /// @throws error with errc::invalid_argument for a bad host or port.
+    connection(const std::string& host, int port) : connection(connection_options{host, port}) {}
+
+    /// Uses a server as the previous constructor does, and rejects the null of an unset environment variable.
+    connection(const char* host, int port) : connection(std::string{host != nullptr ? host : ""}, port) {}
+
+    /// Uses the server at `url`, which is a string in one of the forms that connection_options::parse() accepts.
+    /// @throws error with errc::invalid_url if the URL is null, is malformed or needs the client tier, or with
+    ///     errc::invalid_argument for an invalid setting.
+    template <class String, class = std::enable_if_t<std::is_convertible_v<const String&, std::string_view>>>
+    explicit connection(const String& url) : connection(connection_options::parse(url)) {}
+
+    /// Uses the server that `options` describes.
+    /// @throws error with errc::invalid_argument for a bad option.
+    explicit connection(const connection_options& options) : session_(std::make_shared<detail::owned_pool>(options)) {}
+
+    /// Opens its contexts with a function, which lets you set up TLS.
+    ///
+    /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
+    ///     redisSetTimeout(), or otherwise two seconds.
+    /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
+    ///     always reaches the same server.
+    /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
+    explicit connection(context_factory factory, int max_connections = 1)
+        : session_(std::make_shared<detail::owned_pool>(std::move(factory), max_connections)) {}
+
+    /// Uses the application's own context, pool or client.
+    ///
+    /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or redis_plus_plus_adapter().
+    explicit connection(const adapter& client) : session_(client.session_) {}
+
+    /// Connections cannot be copied or moved, because locks and guards refer to them.
+    connection(const connection&) = delete;
+
+    /// Connections cannot be copied or moved, because locks and guards refer to them.
+    connection& operator=(const connection&) = delete;
+
+    /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
+    /// this only to detect a bad configuration early.
+    ///
+    /// @throws error if the server is unavailable, or rejects the credentials or the database.
+    void connect() { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
+
+    /// Runs one command, and never applies it twice.
+    ///
+    /// @return the reply.
+    /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
+    ///     behind.
+    /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
+    reply command(const arguments& name_and_arguments) {
+        const auto words = detail::words_of(name_and_arguments);
+        require_stateless(words);
+        // A script may return TRYAGAIN itself, after it has written.
+        if (detail::runs_a_script(words.front())) return session_->application_command(words);
+        return run([&] { return session_->application_command(words); });
+    }
+
+    /// Runs commands atomically in one round trip, between MULTI and EXEC. Through a function or redis-plus-plus, they
+    /// run as a script instead, which stops at the first error.
+    ///
+    /// @return an array with one reply per command.
+    /// @throws error as command() does.
+    reply transaction(const command_list& commands) {
+        const auto words = stateless_words_of(commands);
+        return run([&] { return session_->transaction(words); });
+    }
+
+    /// Runs several commands in one round trip, or in one each through a function or redis-plus-plus.
+    ///
+    /// @return one reply per command. Error replies are returned rather than thrown.
+    /// @throws error if a command is empty or rejected, or if the connection fails.
+    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) {
+        const auto words = stateless_words_of(commands);
+        return run([&] { return session_->pipeline(words); });
+    }
+
+private:
+    friend class detail::holder_store;
+
+    static void require_stateless(const detail::command_words& words) {
+        if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
+        if (!detail::changes_state(words)) return;
+        throw error(errc::invalid_argument,
+                    std::string{words.front()} +
+                        " is not supported, because the next request may use another context; use transaction(), "
+                        "connection_options, a context factory or a context of your own");
+    }
+
+    static std::vector<detail::command_words> stateless_words_of(const command_list& commands) {
+        auto words = detail::words_of(commands);
+        for (const auto& each : words)
+            require_stateless(each);
+        return words;
+    }
+
+    template <class Request>
+    std::invoke_result_t<Request> run(const Request& request) {
+        return detail::recovery{*session_, failures_, detail::operation::application_command}.run(request);
+    }
+
+    const std::shared_ptr<detail::session> session_;
+    detail::recovery_state failures_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/leases/holder_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The sorted set of an atomic_semaphore. Each owner token is scored by its expiry, in milliseconds on the server's
+/// clock, and the key expires with the highest score.
+class atomic_permit_store final : public holder_store {
+public:
+    atomic_permit_store(basic::connection& server, std::string_view name, std::int64_t limit,
+                        const basic::atomic_semaphore_options& options)
+        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
+          limit_(limit),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+    // The script reads first, because during a slot migration it cannot access a key that it has just emptied.
+    arguments release_command(const std::string& owner) const override {
+        constexpr std::string_view remove_permit = R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1])
+local last_two = redis.call('ZRANGE', KEYS[1], -2, -1, 'WITHSCORES')
+redis.call('ZREM', KEYS[1], ARGV[1])
+if last_two[3] == ARGV[1] then redis.call('PEXPIREAT', KEYS[1], last_two[2]) end
+if not expiry or tonumber(expiry) <= now then return 0 end
+return 1
+)lua";
+        return {"EVAL", remove_permit, "1", key, owner};
+    }
+
+    // Removing the expired permits comes first, because a server that is out of memory accepts ZADD only after the
+    // script's first write. A score is never lowered, in case the server's clock was set back.
+    arguments extend_command(const std::string& owner) const override {
+        constexpr std::string_view refresh_permit = R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1])
+if not expiry then return 0 end
+if tonumber(expiry) < now + ARGV[2] then redis.call('ZADD', KEYS[1], now + ARGV[2], ARGV[1]) end
+local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
+redis.call('PEXPIREAT', KEYS[1], last_expiry)
+return 1
+)lua";
+        return {"EVAL", refresh_permit, "1", key, owner, ttl_ms_};
+    }
+
+    store_kind kind() const noexcept override { return store_kind::atomic_permits; }
+
+    // The suffix lets the CLI recognize this kind of semaphore and show its limit.
+    std::string new_owner_token() const override { return labeled_token() + '/' + std::to_string(limit_); }
+
+private:
+    std::int64_t limit_;
+    std::string ttl_ms_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/leases/holder_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
+class claim_requests {
+public:
+    claim_requests(const holder_store& store, const std::string& owner) : store_(store), owner_(owner) {}
+    claim_requests(const claim_requests&) = delete;
+    claim_requests& operator=(const claim_requests&) = delete;
+
+    basic::reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
+
+    basic::reply transaction(std::vector<command_words> commands) {
+        return answered(store_.redis.transaction(std::move(commands), undo_));
+    }
+
+    /// Returns whether any request has succeeded, and so may have stored the owner token.
+    [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
+
+    std::optional<basic::reply> replies;  ///< What the algorithm has read for guard::replies().
+
+private:
+    basic::reply answered(basic::reply result) noexcept {
+        has_begun_ = true;
+        return result;
+    }
+
+    const holder_store& store_;
+    const std::string& owner_;
+    const hiredis::undo_command undo_ = [this] { return store_.release_command(owner_); };
+    bool has_begun_ = false;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

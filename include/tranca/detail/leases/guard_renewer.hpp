@@ -1,0 +1,173 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include <tranca/detail/system/threads.hpp>
+#include <tranca/guard.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The end of a lease, which threads can check without blocking. Once the lease has been seen to end, it stays ended.
+/// Times are those of os::time_with_suspensions().
+class published_lease {
+public:
+    explicit published_lease(std::chrono::nanoseconds end) noexcept : end_(end) {}
+
+    [[nodiscard]] bool is_valid(std::chrono::nanoseconds now) noexcept {
+        auto end = end_.load();
+        while (end <= now) {
+            const bool has_ended = end_.compare_exchange_weak(end, ended);  // Fails if it has just been extended.
+            if (has_ended) return false;
+        }
+        return true;
+    }
+
+    /// Changes the end, unless the lease has ended.
+    void update(std::chrono::nanoseconds new_end, std::chrono::nanoseconds now) noexcept {
+        auto end = end_.load();
+        if (end > now) end_.compare_exchange_strong(end, new_end);  // Fails if it has just ended.
+    }
+
+    void give_up() noexcept { end_ = ended; }
+    [[nodiscard]] std::chrono::nanoseconds end() const noexcept { return end_; }
+
+private:
+    static constexpr std::chrono::nanoseconds ended{0};
+
+    std::atomic<std::chrono::nanoseconds> end_;
+};
+
+/// A guard and the thread that extends it, which takes turns with the application's calls.
+class guard_renewer {
+public:
+    /// Takes over `held`, which must not be empty, unless its connection is not thread-safe.
+    explicit guard_renewer(basic::guard& held) : store_(held.store_), lease_(end_of(held)) {
+        if (!store_->redis.is_thread_safe())
+            throw store_->cannot("renew", {errc::invalid_argument, "the connection is not known to be thread-safe"});
+        held_ = std::move(held);
+        try {
+            if (store_->has_ttl()) thread_ = os::start_thread_without_signals([this] { renew_while_valid(); });
+        } catch (const std::system_error& failure) {
+            throw store_->cannot("renew", {errc::no_resources, failure.what()});
+        }
+    }
+
+    ~guard_renewer() {
+        give_up();
+        if (thread_.joinable()) thread_.join();
+    }
+
+    /// Returns true in a forked child, which has no thread and may have inherited a locked mutex. It must call only the
+    /// const functions, and must not destroy this object.
+    [[nodiscard]] bool is_inherited() const noexcept { return process_ != os::cached_process_id(); }
+
+    /// Returns the guard for reading what no renewal changes, such as its owner token.
+    [[nodiscard]] const basic::guard& held() const noexcept { return held_; }
+
+    /// Returns the rest of the lease, which is zero once it has ended. Never blocks.
+    [[nodiscard]] std::chrono::nanoseconds time_left() const noexcept {
+        const auto now = os::time_with_suspensions();
+        if (is_inherited() || is_committing_ || !lease_.is_valid(now)) return {};
+        return (std::max)(lease_.end() - now, std::chrono::nanoseconds::zero());
+    }
+
+    /// Calls `action` with the guard between two renewals. It makes one that is due itself, because calls in a tight loop
+    /// could keep the thread from getting the mutex.
+    template <class Action>
+    auto use(const Action& action) {
+        const turn exclusive{*this};
+        if (time_until_renewal().count() <= 0) try_to_extend();
+        if (time_left().count() == 0) expire_guard();
+        return action(held_);
+    }
+
+    /// Calls `action` as use() does. The lease counts as ended meanwhile, because the server may already have released it.
+    template <class Action>
+    auto commit(const Action& action) {
+        const turn exclusive{*this};
+        if (time_left().count() == 0) expire_guard();
+        is_committing_ = true;
+        return action(held_);
+    }
+
+    /// Ends the lease and the renewals, and waits for one that is in progress. Returns the guard, which the caller then
+    /// has to itself.
+    basic::guard& give_up() noexcept {
+        const bool was_valid = lease_.is_valid(os::time_with_suspensions());
+        lease_.give_up();
+        const std::lock_guard lock{mutex_};
+        if (!was_valid) expire_guard();
+        changed_.notify_one();
+        return held_;
+    }
+
+private:
+    // Exclusive access to the guard, whose state is published afterward.
+    struct turn {
+        explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {}
+        ~turn() {
+            self.publish();
+            self.is_committing_ = false;
+            self.changed_.notify_one();
+        }
+
+        guard_renewer& self;
+        const std::lock_guard<std::mutex> lock;
+    };
+
+    [[nodiscard]] static std::chrono::nanoseconds end_of(const basic::guard& held) noexcept {
+        return held.is_released() ? std::chrono::nanoseconds::zero() : held.lease_.end;
+    }
+
+    void publish() noexcept { lease_.update(end_of(held_), os::time_with_suspensions()); }
+
+    // Keeps the guard false after a renewal that was answered too late has revived it.
+    void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
+
+    [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
+        return time_left() - whole_lease_ / 3 * 2;
+    }
+
+    void renew_while_valid() {
+        const auto retry_pause = std::min<std::chrono::nanoseconds>(whole_lease_ / 20, milliseconds{500});
+        std::unique_lock lock{mutex_};
+        while (time_left().count() > 0) {
+            if (time_until_renewal().count() <= 0) try_to_extend();
+            if (time_left().count() > 0) changed_.wait_for(lock, (std::max)(time_until_renewal(), retry_pause));
+        }
+    }
+
+    void try_to_extend() noexcept {
+        try {
+            held_.extend();
+            publish();
+        } catch (...) {
+            // The lease runs on, and the application learns of a lasting failure when it ends.
+        }
+    }
+
+    const std::shared_ptr<const holder_store> store_;
+    const std::chrono::nanoseconds whole_lease_ = store_->new_lease_end() - os::time_with_suspensions();
+    const int process_ = os::cached_process_id();
+    mutable published_lease lease_;
+    std::atomic<bool> is_committing_{false};
+
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    basic::guard held_;
+    std::thread thread_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

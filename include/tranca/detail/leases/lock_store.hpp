@@ -1,0 +1,46 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/protocol/check_and_delete.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// A string key that holds the owner token, as all three basic locks use.
+class lock_store final : public holder_store {
+public:
+    lock_store(basic::connection& server, std::string_view name, const basic::naive_lock_options& options)
+        : holder_store(server, options.prefix, name, std::nullopt) {}
+
+    lock_store(basic::connection& server, std::string_view name, const basic::lock_options& options)
+        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+    arguments release_command(const std::string& owner) const override {
+        return {"EVAL", check_and_delete, "1", key, owner};
+    }
+
+    arguments extend_command(const std::string& owner) const override {
+        constexpr std::string_view check_and_expire = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if not owner then return 0 end
+if owner ~= ARGV[1] then return -1 end
+if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
+return 1
+)lua";
+        return {"EVAL", check_and_expire, "1", key, owner, ttl_ms_};
+    }
+
+    store_kind kind() const noexcept override { return store_kind::lock; }
+
+private:
+    std::string ttl_ms_;  // Empty for a naive_lock.
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/leases/holder_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Produces the scores of permits, which are seconds since 1970 as in *Redis in Action*.
+class permit_clock {
+public:
+    explicit permit_clock(const basic::semaphore_options& options) : read_(options.now), ttl_(options.ttl) {}
+
+    [[nodiscard]] std::string now() const { return score(milliseconds::zero()); }
+    [[nodiscard]] std::string one_ttl_ago() const { return score(ttl_); }
+
+private:
+    // The exponent avoids a decimal point, which would depend on the locale.
+    [[nodiscard]] std::string score(milliseconds age) const {
+        const auto time = read_ ? read_() : std::chrono::system_clock::now();
+        return std::to_string((std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()) - age).count()) +
+               "e-6";
+    }
+
+    basic::wall_clock read_;
+    milliseconds ttl_;
+};
+
+/// A sorted set of owner tokens that are scored by their last refresh, as the book's three semaphores use.
+class permit_store final : public holder_store {
+public:
+    /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
+    permit_store(basic::connection& server, std::string_view name, const basic::semaphore_options& options,
+                 std::string order_key = {})
+        : holder_store(server, "", name, lease_terms{options.ttl, options.margin}),
+          order_key_(std::move(order_key)),
+          clock_(options) {
+        if (ends_with(name, ":owner") || ends_with(name, ":counter"))
+            throw error(errc::invalid_argument,
+                        "the name " + printable(name) + " is reserved for a key of another semaphore");
+    }
+
+    // Follows "Redis in Action", listings 6.13 and 6.15.
+    arguments release_command(const std::string& owner) const override {
+        constexpr std::string_view remove_permit = R"lua(
+local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
+redis.call('ZREM', KEYS[1], ARGV[1])
+if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end
+if not score or tonumber(score) <= tonumber(ARGV[2]) then return 0 end
+return 1
+)lua";
+        if (order_key_.empty()) return {"EVAL", remove_permit, "1", key, owner, clock_.one_ttl_ago()};
+        return {"EVAL", remove_permit, "2", key, order_key_, owner, clock_.one_ttl_ago()};
+    }
+
+    // Follows listing 6.16, except that a lost or expired permit is never restored, and a delayed request never lowers
+    // the score. The ZREM removes nothing, but a server that is out of memory accepts ZADD only after the script's
+    // first write.
+    arguments extend_command(const std::string& owner) const override {
+        constexpr std::string_view refresh_permit = R"lua(
+local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
+if not score or tonumber(score) <= tonumber(ARGV[3]) then return 0 end
+if tonumber(score) < tonumber(ARGV[2]) then
+  redis.call('ZREM', KEYS[1], '')
+  redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+end
+return 1
+)lua";
+        return {"EVAL", refresh_permit, "1", key, owner, clock_.now(), clock_.one_ttl_ago()};
+    }
+
+    store_kind kind() const noexcept override { return store_kind::permits; }
+
+private:
+    std::string order_key_;
+    permit_clock clock_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,91 @@
+#pragma once
+
+// Finds the keys and options in the application's Redis commands. A command must have at least its name.
+
+#include <cstddef>
+#include <initializer_list>
+#include <string_view>
+
+#include <tranca/detail/protocol/commands.hpp>
+#include <tranca/detail/util/parsing.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Returns up to `count` words, starting at the index `first`.
+[[nodiscard]] inline command_words slice(const command_words& command, std::size_t first, std::size_t count,
+                                         std::size_t stride = 1) {
+    command_words words;
+    for (auto i = first; i < command.size() && words.size() < count; i += stride)
+        words.push_back(command[i]);
+    return words;
+}
+
+/// Returns the keys that follow their number, which is at the index `at`.
+[[nodiscard]] inline command_words counted_keys(const command_words& command, std::size_t at, std::size_t stride = 1) {
+    if (at >= command.size()) return {};
+    return slice(command, at + 1, parse_integer<std::size_t>(command[at]).value_or(0), stride);
+}
+
+/// Returns the index after the first of `keywords` from the index `first` on, or the size of the command.
+[[nodiscard]] inline std::size_t index_after(const command_words& command, std::size_t first,
+                                             std::initializer_list<std::string_view> keywords) noexcept {
+    for (auto i = first; i < command.size(); ++i)
+        if (is_one_of(command[i], keywords)) return i + 1;
+    return command.size();
+}
+
+/// Returns whether a command may wait on the server for something to happen.
+[[nodiscard]] inline bool may_block(const command_words& command) noexcept {
+    if (is_one_of(command.front(), {"XREAD", "XREADGROUP"}))
+        return index_after(command, 1, {"BLOCK"}) < index_after(command, 1, {"STREAMS"});
+    return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
+                                       "BZMPOP", "WAIT", "WAITAOF"});
+}
+
+/// Returns the keys of a command. Other commands, such as a module's or BLPOP, are assumed to start with their only
+/// key.
+[[nodiscard]] inline command_words keys_of(const command_words& command) {
+    const auto name = command.front();
+    const auto all = command.size();
+    if (runs_a_script(name) || is_one_of(name, {"BLMPOP", "BZMPOP"})) return counted_keys(command, 2);
+    if (is_one_of(name, {"AUTH", "HELLO", "SCRIPT", "CLIENT", "SELECT", "PING", "ECHO", "CONFIG", "ACL", "FUNCTION",
+                         "INFO", "CLUSTER", "TIME", "COMMAND", "PUBLISH", "PUBSUB", "KEYS", "SCAN"}))
+        return {};
+    if (is_one_of(name, {"DEL", "UNLINK", "EXISTS", "TOUCH", "MGET", "SDIFF", "SINTER", "SUNION", "SDIFFSTORE",
+                         "SINTERSTORE", "SUNIONSTORE", "PFCOUNT", "PFMERGE"}))
+        return slice(command, 1, all);
+    if (is_one_of(name, {"RENAME", "RENAMENX", "COPY", "SMOVE", "LMOVE", "RPOPLPUSH", "ZRANGESTORE", "GEOSEARCHSTORE",
+                         "LCS"}))
+        return slice(command, 1, 2);
+    if (is_one_of(name, {"MSET", "MSETNX"})) return slice(command, 1, all, 2);
+    if (is_one_of(name, {"MSETEX"})) return counted_keys(command, 1, 2);
+    if (is_one_of(name, {"BITOP"})) return slice(command, 2, all);
+    if (is_one_of(name, {"OBJECT", "MEMORY", "XGROUP", "XINFO"})) return slice(command, 2, 1);
+    if (is_one_of(name, {"ZDIFF", "ZINTER", "ZUNION", "ZINTERCARD", "SINTERCARD", "LMPOP", "ZMPOP"}))
+        return counted_keys(command, 1);
+    if (is_one_of(name, {"XREAD", "XREADGROUP"})) {
+        const auto first = index_after(command, is_one_of(name, {"XREAD"}) ? 1 : 4, {"STREAMS"});
+        return slice(command, first, (all - first) / 2);  // The other half are IDs.
+    }
+
+    command_words others;
+    if (is_one_of(name, {"ZDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE"})) others = counted_keys(command, 2);
+    if (is_one_of(name, {"SORT"})) others = slice(command, index_after(command, 2, {"STORE"}), 1);
+    if (is_one_of(name, {"GEORADIUS", "GEORADIUSBYMEMBER"}))
+        others = slice(command, index_after(command, 5, {"STORE", "STOREDIST"}), 1);
+    auto keys = slice(command, 1, 1);
+    keys.insert(keys.end(), others.begin(), others.end());
+    return keys;
+}
+
+/// Returns the key that selects the Cluster node for a command, or an empty string if it has none.
+[[nodiscard]] inline std::string_view routing_key_of(const command_words& command) {
+    const auto keys = keys_of(command);
+    return keys.empty() ? "" : keys.front();
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

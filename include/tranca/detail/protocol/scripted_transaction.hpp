@@ -1,0 +1,139 @@
+#pragma once
+
+// Passes a list of commands to a Lua script, which runs them atomically without MULTI and EXEC.
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/protocol/command_arguments.hpp>
+#include <tranca/detail/protocol/error_reply.hpp>
+#include <tranca/error.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Throws errc::invalid_argument unless a script can run the command. Unlike EXEC, a script would find that out only
+/// after it has applied the earlier commands.
+inline void require_scriptable(const command_words& command) {
+    constexpr std::size_t max_words = 7'900;  // Lua's unpack() is limited to just under 8,000 values.
+    if (command.empty() || command.front().empty()) throw error(errc::invalid_argument, "a command must not be empty");
+    const auto name = command.front();
+    if (command.size() > max_words)
+        throw error(errc::invalid_argument,
+                    printable(name, 30) + " has more than 7900 arguments; split it into several commands");
+    const bool is_administrative =
+        is_one_of(name, {"ACL",       "BGREWRITEAOF", "BGSAVE",  "CLIENT",   "CLUSTER",  "CONFIG",  "DEBUG",
+                         "FAILOVER",  "FLUSHALL",     "FLUSHDB", "FUNCTION", "LATENCY",  "MIGRATE", "MODULE",
+                         "REPLICAOF", "ROLE",         "SAVE",    "SCRIPT",   "SHUTDOWN", "SLAVEOF", "SWAPDB"});
+    if (may_block(command) || is_administrative || runs_a_script(name) || changes_state(command))
+        throw error(errc::invalid_argument,
+                    printable(name, 30) + " is not supported in a transaction that runs as a script");
+}
+
+inline void require_commands(const std::vector<command_words>& commands) {
+    if (commands.empty()) throw error(errc::invalid_argument, "there must be at least one command");
+}
+
+[[noreturn]] inline void throw_lock_not_held(std::string_view lock_key) {
+    throw lease_lost("nothing was written, because \"" + printable(lock_key) + "\" is no longer held");
+}
+
+/// Returns whether a script may have run despite this error reply. Ours raise no errors themselves, but a proxy may be
+/// reporting that it has lost the real reply.
+[[nodiscard]] inline bool may_follow_execution(std::string_view error_text) noexcept {
+    return !code_of_first_word(error_text).has_value();
+}
+
+/// The KEYS and ARGV of a script that runs commands.
+class scripted_transaction {
+public:
+    /// Appends the keys of `commands` to `own_keys`, and each command to `own_arguments` after its number of words.
+    /// @throws error with errc::invalid_argument for an unsupported command.
+    scripted_transaction(const std::vector<command_words>& commands, std::vector<std::string> own_keys,
+                         std::vector<std::string> own_arguments)
+        : keys_(std::move(own_keys)), arguments_(std::move(own_arguments)) {
+        for (const auto& command : commands) {
+            require_scriptable(command);
+            for (const auto key : keys_of(command))
+                keys_.emplace_back(key);
+            arguments_.push_back(std::to_string(command.size()));
+            arguments_.insert(arguments_.end(), command.begin(), command.end());
+        }
+        key_count_ = std::to_string(keys_.size());
+    }
+
+    /// While a hash slot migrates, a command fails halfway through the script if an earlier one has emptied its key. If
+    /// that is possible, this declares a key that never exists, so that the Cluster replies TRYAGAIN instead.
+    void guard_against_migration(std::string absent_key) {
+        const std::set<std::string_view> distinct(keys_.begin(), keys_.end());
+        if (distinct.size() == keys_.size()) return;
+        keys_.push_back(std::move(absent_key));
+        key_count_ = std::to_string(keys_.size());
+    }
+
+    [[nodiscard]] const std::vector<std::string>& keys() const noexcept { return keys_; }
+    [[nodiscard]] const std::vector<std::string>& arguments() const noexcept { return arguments_; }
+
+    /// Returns the EVAL command, which refers to this object and to `script`.
+    [[nodiscard]] command_words eval(std::string_view script) const {
+        command_words words{"EVAL", script, key_count_};
+        words.insert(words.end(), keys_.begin(), keys_.end());
+        words.insert(words.end(), arguments_.begin(), arguments_.end());
+        return words;
+    }
+
+private:
+    std::vector<std::string> keys_;
+    std::vector<std::string> arguments_;
+    std::string key_count_;
+};
+
+/// Defines the Lua function that runs the commands from ARGV[at] on. It stops at the first error, which becomes the
+/// last of the replies, and also returns whether all commands have succeeded. If a replica rejects the first command,
+/// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number before
+/// that code. src/managed/lua/mutex_transaction.lua has the same loop.
+inline constexpr std::string_view run_commands_function = R"lua(
+local function run_commands(at)
+  local replies = {}
+  while at <= #ARGV do
+    local last = at + ARGV[at]
+    local reply = redis.pcall(unpack(ARGV, at + 1, last))
+    replies[#replies + 1] = reply
+    if type(reply) == 'table' and reply.err then
+      local message = string.gsub(reply.err, '^@user_script: %d+: %-', '')
+      if #replies == 1 and string.find(message, '^READONLY ') then return {err = message}, false end
+      return replies, false
+    end
+    at = last + 1
+  end
+  return replies, true
+end
+)lua";
+
+/// Throws if the replies from run_commands(), in the reply type of either tier, end with an error.
+template <class Reply>
+void require_all_succeeded(const Reply& replies, const std::vector<command_words>& commands) {
+    const auto count = replies.size();
+    const bool has_failed = count > 0 && count <= commands.size() && replies[count - 1].is_error();
+    if (!has_failed && count == commands.size()) return;
+    if (!has_failed) throw error(errc::protocol, "expected one reply per command", effect::in_doubt);
+
+    const auto index = count - 1;
+    const std::string message{replies[index].text()};
+    const auto reason = classify_error_reply(message);
+    // A proxy cannot have caused this error, and a partly applied transaction must not invite a retry.
+    const bool must_be_final = reason == errc::unavailable || (index > 0 && !is_permanent(reason));
+    throw error(must_be_final ? errc::server : reason,
+                "the command at index " + std::to_string(index) + " (" + printable(commands[index].front(), 30) +
+                    ") failed: " + printable(message, 500),
+                index == 0 ? effect::none : effect::in_doubt);
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

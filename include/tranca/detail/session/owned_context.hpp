@@ -1,0 +1,169 @@
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/session/tcp_connect.hpp>
+#include <tranca/options.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail::hiredis {
+
+/// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
+inline void validate(const basic::connection_options& options) {
+    const auto require = [](bool is_valid, const char* rule) {
+        if (!is_valid) throw error(errc::invalid_argument, rule);
+    };
+    require((options.host + options.unix_socket).find('\0') == std::string::npos,
+            "host and unix_socket must not contain a NUL byte");
+    require(options.unix_socket.size() <= os::max_unix_socket_path, "unix_socket is too long");
+    if (options.unix_socket.empty()) {
+        require(!options.host.empty() && options.host.find_first_of("/@ ,;=?") == std::string::npos,
+                "host must be a host name or an IP address");
+        require(options.port >= 1 && options.port <= 65'535, "port must be from 1 to 65535");
+    }
+    require(options.user.empty() || !options.password.empty(), "a user needs a password");
+    require(options.database >= 0, "database must not be negative");
+    require_positive(options.connect_timeout, "connect_timeout");
+    require_positive(options.command_timeout, "command_timeout");
+}
+
+/// Throws unless a reply to PING shows that the server accepts requests. An ACL may deny the command itself.
+inline void check_pong(const basic::reply& pong) {
+    if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
+}
+
+/// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A full
+/// server accepts a connection before it rejects it, which would fail a request that another context could have served.
+inline void handshake(redisContext& context, const basic::connection_options& options, bool must_test) {
+    const auto database = std::to_string(options.database);
+    std::vector<command_words> commands;
+    if (!options.user.empty()) commands.push_back({"AUTH", options.user, options.password});
+    else if (!options.password.empty()) commands.push_back({"AUTH", options.password});
+    if (options.database != 0) commands.push_back({"SELECT", database});
+    if (commands.empty() && must_test) commands.push_back({"PING"});
+    if (commands.empty()) return;
+
+    try {
+        const auto replies = round_trip(context, commands, options.command_timeout);
+        for (std::size_t i = 0; i < replies.size(); ++i) {
+            if (!replies[i].is_error()) continue;
+            const auto name = commands[i].front();
+            const auto message = replies[i].text();
+            if (name == "PING") return check_pong(replies[i]);
+            if (name == "SELECT") throw to_error(message);
+            // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
+            const auto first_word = printable(message.substr(0, message.find(' ')));
+            throw error(classify_error_reply(message), "AUTH failed with " + first_word);
+        }
+    } catch (const error& failure) {
+        throw with_effect(failure, effect::none);  // The caller's command has not been sent.
+    }
+}
+
+/// Takes ownership of the context that `connect` returns, and sets its socket options.
+template <class Connect>
+[[nodiscard]] context_ptr adopt(const Connect& connect, const std::string& description) {
+    constexpr std::chrono::seconds keepalive_idle{15}, keepalive_interval{5};
+    os::reserve_standard_streams();
+    context_ptr context{connect()};
+    require_usable(context.get(), description);
+    if (os::is_standard_stream(context->fd))
+        throw error(errc::connect_failed, description + ": the socket has the descriptor of a standard stream");
+    os::close_on_exec(context->fd);
+    if (!os::has_keepalive(context->fd)) os::enable_keepalive(context->fd, keepalive_idle, keepalive_interval);
+    return context;
+}
+
+/// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among them.
+[[nodiscard]] inline std::vector<os::numeric_address> resolve(const basic::connection_options& options,
+                                                              const os::numeric_address& preferred) {
+    const auto answer = os::look_up(options.host, options.port);
+    auto addresses = os::ipv4_first(answer);
+    if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + answer.reason);
+    const auto found = std::find(addresses.begin(), addresses.end(), preferred);
+    std::rotate(addresses.begin(), found, addresses.end());
+    return addresses;
+}
+
+/// A context that a basic::connection has opened for itself. The context is never exposed, so one that was opened from
+/// options cannot be using TLS, and only those take write_path::socket.
+class owned_context {
+public:
+    /// Connects and logs in as `options` describe.
+    ///
+    /// @param previous The address of the previous context, or an empty one to start afresh.
+    /// @param is_addition Whether other contexts are open, so that this one has to use their address.
+    owned_context(const basic::connection_options& options, const os::numeric_address& previous, bool is_addition)
+        : timeout_(options.command_timeout), path_(write_path::socket) {
+        if (!options.unix_socket.empty()) connect_to_socket(options);
+        else if (is_addition) connect_to_host(options, {previous});
+        else connect_to_host(options, resolve(options, previous));
+        ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
+        handshake(*context_, options, is_addition);
+    }
+
+    /// Calls the application's factory, and gives its context the default timeout unless it has one.
+    owned_context(const std::function<redisContext*()>& factory, bool is_addition)
+        : context_(adopt([&] { return call(factory); }, "the context factory")),
+          timeout_(os::receive_timeout(context_->fd)) {
+        if (timeout_ == milliseconds::zero()) {
+            timeout_ = basic::default_timeout;
+            ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
+        }
+        basic::connection_options without_login;
+        without_login.command_timeout = timeout_;
+        handshake(*context_, without_login, is_addition);
+    }
+
+    /// Returns one reply per command, as round_trip() does.
+    [[nodiscard]] std::vector<basic::reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
+        auto replies = round_trip(*context_, commands, timeout_, undo, path_);
+        invalidate_if_demoted(*context_, commands, replies);
+        return replies;
+    }
+
+    [[nodiscard]] bool has_failed() const noexcept { return context_->err != 0; }
+    [[nodiscard]] bool is_closed_by_peer() const noexcept { return os::is_closed_by_peer(context_->fd); }
+    [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
+
+    /// Returns the server's address, which is empty for a Unix socket or a factory.
+    [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
+
+private:
+    void connect_to_socket(const basic::connection_options& options) {
+        const auto timeout = os::to_timeval(options.connect_timeout);
+        const auto connect = [&] { return ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout); };
+        context_ = adopt(connect, printable(options.unix_socket));
+    }
+
+    void connect_to_host(const basic::connection_options& options, const std::vector<os::numeric_address>& addresses) {
+        const auto server = printable(options.host + ':' + std::to_string(options.port));
+        const auto connect = [&] { return connect_tcp(addresses, options.connect_timeout, server, address_); };
+        context_ = adopt(connect, server);
+    }
+
+    static redisContext* call(const std::function<redisContext*()>& factory) {
+        const os::sigpipe_guard no_sigpipe{os::no_socket};  // The factory may send a handshake.
+        try {
+            return factory();
+        } catch (const error& failure) {
+            throw with_effect(failure, effect::none);
+        } catch (const std::exception& failure) {
+            throw error(errc::connect_failed, "the context factory: " + printable(failure.what(), 500));
+        }
+    }
+
+    context_ptr context_;
+    milliseconds timeout_;
+    write_path path_ = write_path::hiredis;
+    os::numeric_address address_;
+};
+
+}  // namespace detail::hiredis
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,214 @@
+#pragma once
+
+#include <cassert>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <new>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/session/owned_context.hpp>
+#include <tranca/detail/session/session.hpp>
+#include <tranca/detail/util/fifo_condition.hpp>
+#include <tranca/detail/util/process_local.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The session of a connection that owns its contexts. They are opened on demand, one at a time, and the most recent one
+/// is reused.
+///
+/// The contexts of one *generation* all have the same address. When one of them fails, the others are probably stale
+/// too, so the pool closes them and starts a new generation.
+class owned_pool final : public session {
+public:
+    explicit owned_pool(const basic::connection_options& options)
+        : owned_pool(options.max_connections, options.command_timeout) {
+        hiredis::validate(options);
+        open_ = [options](const os::numeric_address& previous, bool is_addition) {
+            return hiredis::owned_context{options, previous, is_addition};
+        };
+    }
+
+    owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, basic::default_timeout) {
+        if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
+        open_ = [factory = std::move(factory)](const os::numeric_address& /*previous*/, bool is_addition) {
+            return hiredis::owned_context{factory, is_addition};
+        };
+    }
+
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                       const hiredis::undo_command& undo) override {
+        for (;;) {
+            request use{state_.get()};
+            const bool is_reused = lend(use);
+            use.is_closed = is_reused && use.context->is_closed_by_peer();
+            if (!use.is_closed) return use.context->run(commands, undo);
+        }
+    }
+
+    bool is_thread_safe() const noexcept override { return true; }
+
+private:
+    static constexpr std::chrono::seconds max_idle_time{30};
+    static constexpr std::chrono::seconds pause_after_refusal{1};
+
+    struct idle_context {
+        hiredis::owned_context context;
+        clock::time_point since;
+    };
+
+    struct state {
+        std::mutex mutex;
+        fifo_condition available;
+        std::optional<milliseconds> timeout;
+        int in_use = 0;  // The contexts on loan, of any generation.
+        bool is_opening = false;
+
+        unsigned generation = 0;
+        int generation_size = 0;
+        os::numeric_address address;    // Outlasts the contexts, so that an idle timeout does not change the server.
+        std::deque<idle_context> idle;  // The most recently used one is last.
+        clock::time_point refused_until = (clock::time_point::min)();
+    };
+
+    // One use of the pool, from the start of the wait until the context is given back.
+    struct request {
+        explicit request(state& current) : pool(current) {}
+        ~request() {
+            const std::lock_guard lock{pool.mutex};
+            if (context) give_back(*this);
+            pool.available.notify();
+        }
+
+        state& pool;
+        std::optional<hiredis::owned_context> context;
+        unsigned generation = 0;
+        bool is_closed = false;  // By the server, which says nothing about the other contexts or the address.
+    };
+
+    // `timeout` limits the wait for a context, until the first one has been opened and its own timeout is known.
+    owned_pool(int max_size, milliseconds timeout) : max_size_(max_size), initial_timeout_(timeout) {
+        if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
+    }
+
+    // Gives the request a context, and returns whether that has been used before.
+    bool lend(request& use) const {
+        auto& pool = use.pool;
+        std::unique_lock lock{pool.mutex};
+        while (!use.context) {
+            const auto timeout = pool.timeout.value_or(initial_timeout_);
+            pool.available.wait(lock, timeout, [&] { return !pool.idle.empty() || may_open(pool); });
+            if (!pool.idle.empty()) {
+                take_idle(use);
+                return true;
+            }
+            open(use, lock);
+        }
+        return false;
+    }
+
+    // The remaining functions require the mutex.
+
+    [[nodiscard]] bool may_open(const state& pool) const {
+        if (pool.is_opening || pool.in_use >= max_size_) return false;
+        return pool.generation_size == 0 || clock::now() >= pool.refused_until;
+    }
+
+    static void take_idle(request& use) noexcept {
+        auto& pool = use.pool;
+        use.context = std::move(pool.idle.back().context);
+        use.generation = pool.generation;
+        pool.idle.pop_back();
+        ++pool.in_use;
+    }
+
+    // Leaves the request without a context if the server refuses another one, so that it waits for an open one.
+    void open(request& use, std::unique_lock<std::mutex>& lock) const {
+        auto& pool = use.pool;
+        assert(pool.idle.empty());
+        const bool is_addition = pool.generation_size > 0;
+        use.generation = pool.generation;
+        const auto start = clock::now();
+        try {
+            use.context = open_unlocked(pool, is_addition, lock);
+        } catch (const error&) {
+            if (!is_addition) {
+                pool.address = {};
+                throw;
+            }
+            const bool is_outage = use.generation != pool.generation;  // An open context has failed as well.
+            if (is_outage) return;
+            const auto time_lost = clock::now() - start;  // A proxy at its limit may leave a connection hanging.
+            pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
+            return;
+        }
+        ++pool.in_use;
+        pool.timeout = use.context->timeout();
+        if (use.generation != pool.generation) return;
+        ++pool.generation_size;
+        pool.address = use.context->address();
+    }
+
+    hiredis::owned_context open_unlocked(state& pool, bool is_addition, std::unique_lock<std::mutex>& lock) const {
+        const auto finish = [&] {
+            lock.lock();
+            pool.is_opening = false;
+            pool.available.notify();
+        };
+        const auto previous = pool.address;
+        pool.is_opening = true;
+        lock.unlock();
+        try {
+            auto context = open_(previous, is_addition);
+            finish();
+            return context;
+        } catch (...) {
+            finish();
+            throw;
+        }
+    }
+
+    static void give_back(request& use) noexcept {
+        auto& pool = use.pool;
+        auto context = std::move(*use.context);
+        --pool.in_use;
+        if (use.generation != pool.generation) return;
+        if (context.has_failed()) return start_generation(pool);
+        if (use.is_closed) {
+            --pool.generation_size;
+            return;
+        }
+
+        const auto now = clock::now();
+        while (!pool.idle.empty() && now - pool.idle.front().since > max_idle_time) {
+            pool.idle.pop_front();
+            --pool.generation_size;
+        }
+        try {
+            pool.idle.push_back({std::move(context), now});
+        } catch (const std::bad_alloc&) {
+            --pool.generation_size;
+        }
+    }
+
+    static void start_generation(state& pool) noexcept {
+        ++pool.generation;
+        pool.generation_size = 0;
+        pool.idle.clear();
+        pool.address = {};
+        pool.refused_until = (clock::time_point::min)();
+    }
+
+    std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
+    const int max_size_;
+    const milliseconds initial_timeout_;
+    process_local<state> state_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

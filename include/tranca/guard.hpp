@@ -1,0 +1,269 @@
+#pragma once
+
+/// @file
+/// The RAII guard of the basic tier.
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/leases/guarded_transaction.hpp>
+#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/release_result.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+class guard_renewer;
+}
+
+namespace basic {
+
+/// Holds a lock or a semaphore permit, and releases it at the end of the scope.
+///
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices"};
+/// if (auto held = invoices.try_acquire()) {
+///     for (int batch = 0; batch < 10 && held.extend(); ++batch) do_work(batch);
+/// }
+/// @endcode
+///
+/// The release is an atomic Lua check-and-delete, so it never frees a lock that now belongs to someone else. The lease
+/// is not renewed automatically, so work that may outlast the TTL has to call extend() or use a renewing_guard.
+///
+/// A guard is move-only. Any thread may use it, but only one at a time. It may outlive its lock object, but not its
+/// connection. After fork(), the lock stays with the parent, and the child's copy of the guard is false and releases
+/// nothing.
+class [[nodiscard]] guard {
+public:
+    /// Creates an empty guard.
+    guard() noexcept = default;
+
+    /// Takes over the lock of `other`, which becomes empty.
+    guard(guard&& other) noexcept = default;
+
+    /// Releases the current lock, and takes over that of `other`.
+    guard& operator=(guard&& other) noexcept {
+        if (this == &other) return *this;
+        release();
+        store_ = std::move(other.store_);
+        lease_ = std::move(other.lease_);
+        return *this;
+    }
+
+    /// Calls release().
+    ~guard() { release(); }
+
+    /// Returns whether the lock is held and its lease has not expired. This reads only the local clock, so it does not
+    /// detect a key that was deleted on the server, as extend() does.
+    [[nodiscard]] explicit operator bool() const& noexcept {
+        return !is_released() && detail::os::time_with_suspensions() < lease_.end;
+    }
+
+    /// Deleted because a temporary guard would release the lock before the protected code runs.
+    explicit operator bool() const&& = delete;  // To keep the lock, give the guard a name.
+
+    /// Returns true if the guard never acquired anything, or was moved from.
+    [[nodiscard]] bool empty() const noexcept { return store_ == nullptr; }
+
+    /// Returns true if there is nothing left to release.
+    [[nodiscard]] bool is_released() const noexcept {
+        return empty() || lease_.is_released || lease_.process != detail::os::cached_process_id();
+    }
+
+    /// Returns the string that identifies this holder in Redis, which consists of random digits, the host name and the
+    /// process ID. The guard must not be empty.
+    [[nodiscard]] const std::string& owner_token() const& noexcept { return lease_.owner; }
+
+    /// Deprecated because a temporary guard releases its lock at the end of the statement. Use detach() instead.
+    [[nodiscard, deprecated("a temporary guard releases its lock at once; use detach()")]] std::string owner_token()
+        const&& {
+        return lease_.owner;
+    }
+
+    /// Returns an array with the replies to the commands of px_lock::reading(), from when the lock was acquired.
+    /// @throws error with errc::invalid_argument if the guard is empty, or its lock has no such commands.
+    [[nodiscard]] reply replies() const {
+        if (empty() || !lease_.replies)
+            throw error(errc::invalid_argument, "the guard was not acquired with reading()");
+        return *lease_.replies;
+    }
+
+    /// Returns the time at which the guard turns false unless it is extended, or a past time if it is false.
+    [[nodiscard]] clock::time_point safe_until() const noexcept {
+        if (is_released()) return (clock::time_point::min)();
+        if (lease_.end == (std::chrono::nanoseconds::max)()) return (clock::time_point::max)();
+        const auto now = clock::now();
+        return now + (lease_.end - detail::os::time_with_suspensions());
+    }
+
+    /// Resets the lease to its full TTL in one round trip. For a naive_lock, this only checks that it is still held.
+    ///
+    /// @return true on success, or false if the lock has been lost. The guard is then false too.
+    /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
+    bool extend() {
+        if (!*this) return false;
+        lease_.end = store_->extend_lease(lease_.owner);
+        return static_cast<bool>(*this);
+    }
+
+    /// Runs commands atomically, and only if Redis still has this guard's lock. Unlike `if (held)` followed by a write,
+    /// this is safe however long the process is paused. Takes one round trip, and never applies a command twice.
+    ///
+    /// The commands run in a Lua script, which stops at the first error and does not undo the earlier commands. In a
+    /// Cluster or behind a sharding proxy, all keys must have the lock's hash tag. docs/transactions.md has the
+    /// details.
+    ///
+    /// @param commands One or more commands, each in its own braces. Blocking commands, scripts, and commands such as
+    ///     WATCH and SELECT are not supported.
+    /// @return an array with one reply per command.
+    /// @throws lease_lost if the guard is false or the lock is gone. This call wrote nothing, and the guard is false.
+    /// @throws error with errc::invalid_argument, before sending anything, for unsupported commands or a semaphore, or
+    ///     if the connection forwards with delivery::may_resend.
+    /// @throws error with the index of a command that fails. The lock stays held, and in_doubt() is true unless that is
+    ///     the first command.
+    /// @throws error if Redis is unavailable. If in_doubt() is true, the commands may have run and the guard is false.
+    reply transaction(const command_list& commands) { return run_transaction(detail::words_of(commands), false); }
+
+    /// Runs commands as transaction() does, and releases the lock if all of them succeed.
+    ///
+    /// @code
+    /// const tranca::basic::px_lock stock{connection, "stock"};
+    /// auto held = stock.acquire();
+    /// if (connection.command({"SISMEMBER", "stock", "lamp"}).integer() == 1)
+    ///     held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
+    /// @endcode
+    ///
+    /// The check, the commands and the release take one round trip together.
+    ///
+    /// @param commands The commands, as for transaction().
+    /// @return an array with one reply per command.
+    /// @throws error as transaction() does. The destructor then releases the lock if necessary.
+    reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
+
+    /// Releases the lock in one round trip. The guard is false afterwards, whatever the outcome.
+    ///
+    /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock
+    ///     operation, the next call or the destructor tries again. The result is also unknown if a retry finds the lock
+    ///     gone, and an earlier request may have released it in time.
+    release_result release() noexcept {
+        if (is_released()) return release_result::not_held;
+        if (*this) {
+            lease_.was_given_up_in_time = true;
+            lease_.end = detail::os::time_with_suspensions();
+        }
+        try {
+            const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
+            lease_.is_released = true;
+
+            if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
+            const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();
+            if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
+            return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
+        } catch (...) {
+            if (lease_.may_release_later) store_->release_later(lease_.owner);
+            lease_.may_release_later = false;
+            lease_.is_release_in_doubt = true;
+            return release_result::unknown;
+        }
+    }
+
+    /// Gives up the guard without releasing the lock, which then remains until its TTL ends.
+    void abandon() noexcept { lease_.is_released = true; }
+
+    /// Gives up the guard without releasing the lock, for code that passes a token around instead.
+    ///
+    /// @code
+    /// const tranca::basic::px_lock invoices{connection, "invoices"};
+    /// const std::string token = invoices.try_acquire().detach();
+    /// if (!token.empty()) do_work();
+    /// invoices.release(token);
+    /// @endcode
+    ///
+    /// @return the token for acquirable::release() and acquirable::extend(). If the guard is false, the result is empty
+    ///     and the guard is left as it is.
+    [[nodiscard]] std::string detach() {
+        if (!*this) return {};
+        auto token = lease_.owner;
+        abandon();
+        return token;
+    }
+
+private:
+    friend class acquirable;
+    friend class detail::guard_renewer;
+
+    struct lease {
+        std::string owner;
+        std::chrono::nanoseconds end;  // In terms of time_with_suspensions().
+        int process;
+        bool is_released;
+        bool was_given_up_in_time;  // The lease was still valid at the first call of release().
+        bool is_release_in_doubt;   // An earlier release may have run.
+        bool may_release_later;     // A failed release is still to be handed to the connection.
+        std::optional<reply> replies;
+    };
+
+    guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end,
+          std::optional<reply> replies = {}) noexcept
+        : store_(std::move(store)) {
+        lease_.owner = std::move(owner);
+        lease_.end = end;
+        lease_.process = detail::os::cached_process_id();
+        lease_.may_release_later = true;
+        lease_.replies = std::move(replies);
+    }
+
+    reply run_transaction(const std::vector<detail::command_words>& commands, bool releases) {
+        if (empty()) throw lease_lost("nothing was written, because the guard is empty");
+        try {
+            const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
+            if (!*this) detail::throw_lock_not_held(store_->key);
+
+            const auto result = send_transaction(script);
+            detail::require_all_succeeded(result[0], commands);
+            lease_.is_released = result[1].succeeded();
+            if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
+            return result[0];
+        } catch (const lease_lost&) {
+            throw;
+        } catch (const error& failure) {
+            throw store_->cannot("run a transaction under", failure);
+        }
+    }
+
+    // The guard stays false unless the outcome is known, because a late script could overwrite the holder's next write.
+    reply send_transaction(const detail::guarded_transaction& script) {
+        const auto lease_end = std::exchange(lease_.end, detail::os::time_with_suspensions());
+        try {
+            auto result = script.send();
+            if (!result.is_nil()) {
+                lease_.end = lease_end;
+                return result;
+            }
+        } catch (const error& failure) {
+            if (!failure.in_doubt()) lease_.end = lease_end;
+            throw;
+        }
+        detail::throw_lock_not_held(store_->key);
+    }
+
+    detail::ownership send_release() {
+        try {
+            return store_->release(lease_.owner);
+        } catch (const error& failure) {
+            if (failure.in_doubt()) lease_.is_release_in_doubt = true;
+            throw;
+        }
+    }
+
+    std::shared_ptr<const detail::holder_store> store_;
+    lease lease_{};
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

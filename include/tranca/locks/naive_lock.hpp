@@ -1,0 +1,44 @@
+#pragma once
+
+/// @file
+/// A lock that uses SETNX and never expires.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/lock_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
+///
+/// **Failure mode:** the key has no TTL, so a holder that crashes or loses its connection keeps the lock forever.
+/// timeout_lock fixes this.
+///
+/// Threads may share an object of this class.
+///
+/// Source: *Redis in Action*, section 6.2.3, listing 6.8.
+class naive_lock final : public acquirable {
+public:
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The key prefix and the polling interval.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
+    naive_lock(connection& server, std::string_view name, const naive_lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
+
+private:
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        return redis.command({"SETNX", main_key(), owner}).succeeded();
+    }
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,85 @@
+#pragma once
+
+/// @file
+/// A lock that uses an atomic SET NX PX.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/claim_and_read.hpp>
+#include <tranca/detail/leases/lock_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
+/// it can share a key with any other client that follows the same pattern.
+///
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// if (auto held = invoices.try_acquire_for(5s)) do_work();
+/// @endcode
+///
+/// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
+/// guard::commit() fixes this for data in the same Redis. For other data, tranca::mutex has a fencing token, by which
+/// the resource can reject that write.
+///
+/// Threads may share an object of this class.
+///
+/// Source: the Redis documentation of SET, section "Patterns".
+class px_lock final : public acquirable {
+public:
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
+    px_lock(connection& server, std::string_view name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+    /// Returns a handle to the same lock whose acquire also runs `reads`, so that an update takes two round trips.
+    ///
+    /// @code
+    /// const tranca::basic::px_lock invoices{connection, "invoices"};
+    /// auto held = invoices.reading({{"GET", "invoices:last"}}).acquire();
+    /// const auto last = held.replies()[0];
+    /// held.commit({{"SET", "invoices:last", last.is_nil() ? 1 : std::stoi(last.text()) + 1}});
+    /// @endcode
+    ///
+    /// The commands run in the script that takes the lock, with the limits of guard::transaction(). If one of them
+    /// fails, the acquire throws an error with its index, and leaves no lock behind.
+    ///
+    /// @param reads One or more commands that only read, such as GET, HGETALL or ZSCORE. They follow any that this
+    ///     object already has.
+    /// @return the handle, whose guards have the results in guard::replies().
+    /// @throws error with errc::invalid_argument for a command that is not known to be read-only, or if the connection
+    ///     forwards with delivery::may_resend.
+    [[nodiscard]] px_lock reading(const command_list& reads) const {
+        try {
+            detail::require_reads(store(), detail::words_of(reads));
+        } catch (const error& failure) {
+            throw store().cannot("read under", failure);
+        }
+        px_lock result = *this;
+        result.reads_.insert(result.reads_.end(), reads.begin(), reads.end());
+        return result;
+    }
+
+private:
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), owner, ttl_ms_, detail::words_of(reads_));
+        return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
+    }
+
+    std::string ttl_ms_;
+    command_list reads_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,53 @@
+#pragma once
+
+/// @file
+/// A lock that uses SETNX followed by PEXPIRE.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/lock_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
+///
+/// **Failure mode:** the two commands are not atomic. A crash between them leaves a key without a TTL until another
+/// client repairs it, and a delayed PEXPIRE can shorten the lease of the next holder. px_lock fixes this.
+///
+/// Threads may share an object of this class.
+///
+/// Source: *Redis in Action*, section 6.2.5, listing 6.11 and its errata.
+class timeout_lock final : public acquirable {
+public:
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
+    timeout_lock(connection& server, std::string_view name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+private:
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        if (redis.command({"SETNX", main_key(), owner}).succeeded())
+            return redis.command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
+
+        // The holder may have crashed before it could set the TTL.
+        constexpr int no_ttl = -1;
+        if (redis.command({"TTL", main_key()}).integer() == no_ttl) redis.command({"PEXPIRE", main_key(), ttl_ms_});
+        return false;
+    }
+
+    std::string ttl_ms_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,129 @@
+#pragma once
+
+/// @file
+/// The options of the basic tier. In C++17, assign the fields that you need, or pass just a TTL in braces:
+///
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// @endcode
+
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/protocol/url.hpp>
+#include <tranca/time.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// The timeout for connecting and for each round trip, unless another one is configured.
+inline constexpr milliseconds default_timeout{2'000};
+
+/// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per
+/// second.
+inline constexpr milliseconds default_max_poll{50};
+
+/// Tells a connection where the server is and how to log in.
+struct connection_options {
+    std::string host = "127.0.0.1";  ///< A host name or an IP address.
+    int port = 6379;                 ///< The TCP port.
+    std::string unix_socket{};       ///< The path of a Unix socket, which replaces host and port if it is set.
+    std::string user{};              ///< An ACL user, or empty for the default user.
+    std::string password{};          ///< The password, or empty to skip authentication.
+    int database = 0;                ///< The database to select.
+    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS resolution.
+    timespan command_timeout{
+        default_timeout};      ///< The timeout for each round trip, and for the wait for a free context.
+    int max_connections = 16;  ///< The number of contexts that concurrent requests may open.
+
+    /// Parses `host:port`, `redis://user:password@host:port/database` or `unix:///path`. The syntax is that of
+    /// tranca::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
+    ///
+    /// @throws error with errc::invalid_url if the URL is malformed or needs the client tier. The message never
+    ///     contains the password.
+    [[nodiscard]] static connection_options parse(std::string_view url) {
+        const auto parts = detail::split_url(url);
+        connection_options options;
+        if (parts.scheme.target == detail::url_target::unix_socket) {
+            if (parts.socket_path.empty()) detail::reject_url("a Unix socket needs a path");
+            options.unix_socket = parts.socket_path;
+        } else if (parts.scheme.target == detail::url_target::server && !parts.scheme.uses_tls) {
+            options.host = parts.hosts.front().host;
+            options.port = parts.hosts.front().port;
+        } else {
+            detail::reject_url(std::string{parts.scheme.name} +
+                               ":// needs the client tier (tranca::client), or an adapter for your own Redis client");
+        }
+        options.user = parts.user;
+        options.password = parts.password;
+        options.database = parts.database;
+        for (const auto& [name, value] : parts.options) {
+            if (name == "db") options.database = detail::database_number(value);
+            else if (name == "connect_timeout") options.connect_timeout = detail::duration_with_unit(value, name);
+            else if (name == "command_timeout") options.command_timeout = detail::duration_with_unit(value, name);
+            else if (name == "max_connections") options.max_connections = detail::parse_integer<int>(value).value_or(0);
+            else
+                detail::reject_url("the option \"" + detail::printable(name, 30) +
+                                   "\" is unknown or needs the client tier (tranca::client)");
+        }
+        return options;
+    }
+
+    /// Parses a URL as the other overload does, and rejects the null of an unset environment variable as malformed.
+    [[nodiscard]] static connection_options parse(const char* url) {
+        return parse(std::string_view{url != nullptr ? url : ""});
+    }
+};
+
+/// Configures a naive_lock, which has no TTL.
+struct naive_lock_options {
+    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
+};
+
+/// Configures a timeout_lock or a px_lock.
+struct lock_options {
+    timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
+    std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
+    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
+};
+
+/// The clock with which a semaphore timestamps and expires permits. Tests replace it to simulate clock skew.
+using wall_clock = std::function<std::chrono::system_clock::time_point()>;
+
+/// Configures a clock_semaphore, fair_semaphore or guarded_semaphore. All its clients must use the same TTL, because
+/// each one expires the permits of the others.
+struct semaphore_options {
+    timespan ttl{milliseconds{10'000}};   ///< How long a permit lasts unless guard::extend() is called.
+    std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
+    wall_clock now{};                     ///< The clock to read, or empty for std::chrono::system_clock.
+    timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
+};
+
+/// Configures the lock that a guarded_semaphore holds during each attempt.
+struct helper_lock_options {
+    timespan ttl{milliseconds{10'000}};  ///< The lock's TTL. An attempt that outlasts it gets no permit.
+    timespan wait{milliseconds{2'000}};  ///< How long try_acquire() waits for the lock while permits are free.
+    std::string prefix = "lock:";        ///< Precedes the name in the lock's key. All clients must use the same one.
+};
+
+/// Configures an atomic_semaphore.
+struct atomic_semaphore_options {
+    timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
+    std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};      ///< The shortest pause between attempts while waiting.
+    std::string prefix = "atomic-semaphore:";  ///< The key is the prefix followed by the name.
+    timespan max_poll{default_max_poll};       ///< The pause grows up to this limit, but is never shorter than `poll`.
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,119 @@
+#pragma once
+
+/// @file
+/// A guard that extends its lease in the background.
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <tranca/detail/leases/guard_renewer.hpp>
+#include <tranca/guard.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Holds a lock or a semaphore permit for work of unknown length, by extending its lease on a thread of its own.
+///
+/// @code
+/// const tranca::basic::px_lock report{connection, "report"};
+/// tranca::basic::renewing_guard held{report.acquire()};
+/// for (int batch = 0; batch < 10 && held; ++batch) do_work(batch);
+/// held.commit({{"SET", "report:state", "done"}});
+/// @endcode
+///
+/// The thread extends the lease after a third of it, retries until the lease ends, and ends with the guard. It blocks
+/// all signals. The guard turns false before Redis lets the lock expire, even if a renewal hangs, and then stays false.
+///
+/// The members are those of guard. Any thread may call `operator bool` and safe_until() at any time, and they report a
+/// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact Redis or
+/// stop renewing first wait for a renewal in progress. A renewing_guard is move-only, and must not outlive its connection. After fork(), the child's
+/// copy is false and releases nothing.
+///
+/// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
+class [[nodiscard]] renewing_guard {
+public:
+    /// Creates an empty guard.
+    renewing_guard() noexcept = default;
+
+    /// Takes over the lock of `held`, and starts the thread. An empty guard stays empty, and needs no thread.
+    ///
+    /// @throws error with errc::invalid_argument if the connection has a context_adapter, or an adapter with
+    ///     thread_safety::single_threaded. The lock then stays with `held`.
+    /// @throws error with errc::no_resources if no thread can be started. The lock is then released.
+    explicit renewing_guard(guard&& held) {
+        if (!held.empty()) renewer_.reset(new detail::guard_renewer{held});
+    }
+
+    /// Returns whether the lock is held and its lease has not ended. Never blocks.
+    [[nodiscard]] explicit operator bool() const& noexcept { return renewer_ && renewer_->time_left().count() > 0; }
+
+    /// Deleted because a temporary guard would release the lock before the protected code runs.
+    explicit operator bool() const&& = delete;  // To keep the lock, give the guard a name.
+
+    /// Returns true if the guard never acquired anything, or was moved from.
+    [[nodiscard]] bool empty() const noexcept { return renewer_ == nullptr; }
+
+    /// Returns true if there is nothing left to release.
+    [[nodiscard]] bool is_released() const noexcept { return !renewer_ || renewer_->held().is_released(); }
+
+    /// Returns the string that identifies this holder in Redis, or an empty one if the guard is empty.
+    [[nodiscard]] std::string owner_token() const { return renewer_ ? renewer_->held().owner_token() : std::string{}; }
+
+    /// Returns the replies to the commands of px_lock::reading(), and throws as guard::replies() does.
+    [[nodiscard]] reply replies() const { return renewer_ ? renewer_->held().replies() : guard{}.replies(); }
+
+    /// Returns the time at which the guard turns false unless it is renewed, or a past time if it is false.
+    [[nodiscard]] clock::time_point safe_until() const noexcept {
+        const auto now = clock::now();
+        const auto left = renewer_ ? renewer_->time_left() : std::chrono::nanoseconds::zero();
+        if (left.count() == 0) return (clock::time_point::min)();
+        return detail::deadline_after(std::chrono::floor<milliseconds>(left), now);
+    }
+
+    /// Extends the lease now, which also checks that Redis still has the lock. See guard::extend().
+    bool extend() {
+        if (is_usable()) renewer_->use([](guard& held) { return held.extend(); });
+        return static_cast<bool>(*this);
+    }
+
+    /// Runs commands atomically if Redis still has the lock, and keeps renewing it. See guard::transaction().
+    reply transaction(const command_list& commands) {
+        if (!is_usable()) return guard{}.transaction(commands);
+        return renewer_->use([&](guard& held) { return held.transaction(commands); });
+    }
+
+    /// Runs commands as transaction() does, and releases the lock if all of them succeed. See guard::commit().
+    reply commit(const command_list& commands) {
+        if (!is_usable()) return guard{}.commit(commands);
+        return renewer_->commit([&](guard& held) { return held.commit(commands); });
+    }
+
+    /// Stops renewing, and releases the lock. The destructor and the move assignment do so too. See guard::release().
+    release_result release() noexcept { return is_usable() ? renewer_->give_up().release() : release_result::not_held; }
+
+    /// Stops renewing without releasing the lock, which then remains until its TTL ends.
+    void abandon() noexcept {
+        if (is_usable()) renewer_->give_up().abandon();
+    }
+
+    /// Stops renewing, and returns a token for the lock, or an empty string if the guard is false. See guard::detach().
+    [[nodiscard]] std::string detach() { return is_usable() ? renewer_->give_up().detach() : ""; }
+
+private:
+    struct delete_unless_inherited {
+        void operator()(detail::guard_renewer* finished) const noexcept {
+            if (!finished->is_inherited()) delete finished;
+        }
+    };
+
+    [[nodiscard]] bool is_usable() const noexcept { return renewer_ && !renewer_->is_inherited(); }
+
+    std::unique_ptr<detail::guard_renewer, delete_unless_inherited> renewer_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,66 @@
+#pragma once
+
+/// @file
+/// A semaphore that ranks clients by their clocks.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/leases/permit_store.hpp>
+#include <tranca/semaphores/counting_semaphore.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace basic {
+
+/// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
+/// clock, and has a permit if it ranks among the first `limit`.
+///
+/// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
+/// exceeds the limit. fair_semaphore fixes this.
+///
+/// The key is the name itself. Each attempt runs EXEC, which cancels any WATCH on a borrowed context.
+/// Threads may share an object of this class.
+///
+/// Source: *Redis in Action*, section 6.3.1, listing 6.12.
+class clock_semaphore final : public counting_semaphore {
+public:
+    /// Creates a handle to a semaphore, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name The Redis key, which must not be empty or end in ":owner" or ":counter".
+    /// @param limit The number of permits, which must be positive.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name, limit or option.
+    clock_semaphore(connection& server, std::string_view name, std::int64_t limit,
+                    const semaphore_options& options = {})
+        : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options), limit,
+                             {options.poll, options.max_poll}),
+          clock_(options) {}
+
+private:
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        const auto results = redis.transaction({
+            {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
+            {"ZADD", main_key(), clock_.now(), owner},
+            {"ZRANK", main_key(), owner},
+        });
+        const auto rank = results[2].integer();
+        if (rank < limit()) return true;
+
+        redis.command({"ZREM", main_key(), owner});
+        return false;
+    }
+
+    std::int64_t count_holders() const override {
+        return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
+    }
+
+    detail::permit_clock clock_;
+};
+
+}  // namespace basic
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,35 @@
+# The basic tier. These tests also build without the client tier, and those in contract are compiled as C++17.
+tranca_add_tests(core_test *_test.cpp CORE 20 SHARDS 2)
+tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 SHARDS 6)
+
+# Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
+add_library(core_plugin MODULE plugin.cpp)
+target_link_libraries(core_plugin PRIVATE tranca::basic)
+set_target_properties(core_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+tranca_warnings(core_plugin)
+tranca_test_flags(core_plugin)
+
+# Lets a program that contains the contract suite load the plugin.
+function(tranca_use_core_plugin target)
+  add_dependencies(${target} core_plugin)
+  target_compile_definitions(${target} PRIVATE TRANCA_TEST_PLUGIN="$<TARGET_FILE:core_plugin>")
+  target_link_libraries(${target} PRIVATE ${CMAKE_DL_LIBS})
+  # With libc++, an exception crosses a plugin's boundary only if the program exports its type.
+  set_target_properties(${target} PROPERTIES ENABLE_EXPORTS ON)
+endfunction()
+tranca_use_core_plugin(core_cxx17_test)
+
+if(TRANCA_BUILD_EXAMPLES)
+  add_dependencies(core_test tranca_example_first_lock tranca_example_borrowed_context tranca_example_calls_per_account)
+  target_compile_definitions(core_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_first_lock>")
+endif()
+
+# hiredis has had TLS since version 1.0, in an optional library.
+get_filename_component(hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
+find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${hiredis_directory}" NO_DEFAULT_PATH)
+find_package(OpenSSL QUIET)
+if(HIREDIS_SSL_LIBRARY AND OpenSSL_FOUND AND TRANCA_WITH_TLS)
+  target_link_libraries(core_test PRIVATE "${HIREDIS_SSL_LIBRARY}" OpenSSL::SSL)
+  target_compile_definitions(core_test PRIVATE TRANCA_TEST_HIREDIS_SSL=1)
+  target_compile_options(core_test PRIVATE -Wno-old-style-cast -Wno-cast-qual) # for the macros of OpenSSL
+endif()

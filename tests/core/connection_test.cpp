@@ -1,0 +1,396 @@
+// basic::connection, with owned and borrowed contexts.
+#include <fcntl.h>
+
+#include "core/core_fixture.hpp"
+#include "core/spellings.hpp"
+#include "support/signals.hpp"
+
+#ifdef TRANCA_TEST_HIREDIS_SSL
+#include "core/tls_factory.hpp"
+#endif
+
+namespace tranca::testing {
+namespace {
+
+using BasicConnection = basic_fixture;
+
+/// Finds the socket of a connection by the port that the server sees.
+[[nodiscard]] int socket_of(basic::connection& own) {
+    const auto client = own.command({"CLIENT", "LIST"}).text();
+    const auto id = "id=" + std::to_string(own.command({"CLIENT", "ID"}).integer());
+    for (int socket = 0; socket < 1'024; ++socket) {
+        sockaddr_in local{};
+        socklen_t size = sizeof local;
+        if (::getsockname(socket, reinterpret_cast<sockaddr*>(&local), &size) != 0) continue;
+        const auto field = id + " addr=127.0.0.1:" + std::to_string(ntohs(local.sin_port)) + ' ';
+        if (local.sin_family == AF_INET && client.find(field) != std::string::npos) return socket;
+    }
+    return -1;
+}
+
+TEST_F(BasicConnection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
+
+TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
+    const acl_user user{server, "app", {"~*", "+@all"}};
+    basic::connection own{
+        {.unix_socket = server.unix_socket().path, .user = "app", .password = user.password(), .database = 3}};
+    own.command({"SET", "a", "1"});
+    EXPECT_EQ(raw.exists("a"), 0);
+    kill_connections(server);
+    EXPECT_EQ(own.command({"INCR", "a"}).integer(), 2);
+    EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
+}
+
+TEST_F(BasicConnection, ExplainsAUrlThatNeedsTheClientTier) {
+    for (const char* const url : {"rediss://:s3cret@a", "redis-sentinel://:s3cret@a,b/m", "redis-cluster://:s3cret@a",
+                                  "redis://:s3cret@a?check_every=1s"})
+        EXPECT_THAT(error_of([&] { basic::connection{url}; }).what(),
+                    AllOf(HasSubstr("client tier"), Not(HasSubstr("s3cret"))));
+    EXPECT_TRUE(fails_with(errc::invalid_url, [] { basic::connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
+}
+
+TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
+    const auto idle_seconds = [](basic::connection& own) {
+        EXPECT_TRUE(os::has_keepalive(socket_of(own)));
+        return os::get_option(socket_of(own), IPPROTO_TCP, TCP_KEEPIDLE);
+    };
+    basic::connection plain{[&] { return plain_context(server.tcp()).release(); }};
+    basic::connection configured{[&] {
+        auto context = plain_context(server.tcp());
+        os::enable_keepalive(context->fd, 77s, 7s);
+        return context.release();
+    }};
+    EXPECT_EQ(idle_seconds(redis), 15);
+    EXPECT_EQ(idle_seconds(plain), 15);
+    EXPECT_EQ(idle_seconds(configured), 77);
+}
+
+TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(socket_of(redis), IPPROTO_TCP, TCP_NODELAY), 0); }
+
+TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
+    const full_listener unresponsive;
+    basic::connection own{{.port = unresponsive.where().port, .connect_timeout = 300ms}};
+    const signal_storm storm;
+    EXPECT_TRUE(takes_between(
+        300ms, 1s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, "timed out", [&] { own.connect(); })); }));
+    EXPECT_GT(storm.count(), 0U);
+}
+
+TEST_F(BasicConnection, ReportsAFailedHandshake) {
+    basic::connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
+    EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { unknown_user.connect(); }));
+    const auto password = password_required(server, "s3cret");
+    EXPECT_TRUE(fails_with(errc::authentication, "NOAUTH", [&] { redis.connect(); }));
+    basic::connection no_database{{.port = server.port(), .password = "s3cret", .database = 99}};
+    EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
+}
+
+TEST_F(BasicConnection, NeedsNoPermissionForPing) {
+    const acl_user user{server, "no-ping", {"~*", "+@all", "-ping"}};
+    basic::connection limited{user.url()};
+    EXPECT_NO_THROW(limited.connect());
+}
+
+TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
+    const acl_user user{server, "no-zrem", {"~*", "+@all", "-zrem"}};
+    basic::connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
+    EXPECT_TRUE(basic::px_lock(limited, "a").try_acquire());
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return basic::clock_semaphore(limited, "b", 1).acquire(); }));
+}
+
+TEST_F(BasicConnection, IsNotInDoubtBeforeAnyClaimWasSent) {
+    redis.command({"PING"});
+    server.sigkill();
+    EXPECT_FALSE(error_of([&] { return basic::px_lock(redis, "a").acquire(); }).in_doubt());
+}
+
+TEST_F(BasicConnection, NeverPrintsThePassword) {
+    const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
+    basic::connection own{{.port = quoting.where().port, .password = "s3cret"}};
+    EXPECT_THAT(error_of([&] { own.connect(); }).what(), AllOf(HasSubstr("AUTH"), Not(HasSubstr("s3cret"))));
+    EXPECT_THAT(error_of([] { basic::connection{"redis://:s3cret@cache", 6379}; }).what(), Not(HasSubstr("s3cret")));
+}
+
+TEST_F(BasicConnection, RejectsBadOptions) {
+    const std::vector<basic::connection_options> bad{{.host = ""},
+                                                     {.host = "a\0b"s},
+                                                     {.host = "cache:6380,password=s3cret"},
+                                                     {.port = 0},
+                                                     {.port = 65'536},
+                                                     {.unix_socket = std::string(200, 'x')},
+                                                     {.user = "app"},
+                                                     {.database = -1},
+                                                     {.max_connections = 0},
+                                                     {.connect_timeout = 0ms},
+                                                     {.command_timeout = -1ms}};
+    for (const auto& options : bad)
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { basic::connection{options}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({}); }));
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, [] { basic::context_adapter{static_cast<redisContext*>(nullptr)}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { basic::connection{basic::connection::context_factory{}}; }));
+}
+
+TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
+    EXPECT_TRUE(fails_with(errc::server, "unknown command", [&] {
+        return redis.transaction({{"NONSENSE"}, {"PING"}});
+    }));
+    EXPECT_TRUE(error_of([&] { return redis.transaction({{"SET", "a", "x"}, {"INCR", "a"}}); }).in_doubt());
+    const auto element = redis.transaction({{"GET", "a"}})[0];
+    EXPECT_EQ(element.text(), "x");
+}
+
+TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
+    const auto replica = demoted(server);
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));
+    proxy.redirect(empty_server(1).tcp());
+    EXPECT_TRUE(proxied.command({"SET", "a", "1"}).succeeded());
+}
+
+// On a Unix socket, the very first write after the peer has closed raises the signal.
+TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
+    child_process child{[&] {
+        std::signal(SIGPIPE, SIG_DFL);
+        const unique_context context{::redisConnectUnix(server.unix_socket().path.c_str())};
+        // The other kinds would notice the close before writing.
+        basic::connection borrowed{basic::context_adapter{*context}};
+        redis.command({"CLIENT", "KILL", "ID", borrowed.command({"CLIENT", "ID"}).integer()});
+        EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return borrowed.command({"PING"}); }));
+        sigset_t blocked;
+        ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+        EXPECT_EQ(::sigismember(&blocked, SIGPIPE), 0);
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+// The server closes the connection after the first megabyte, and so between two writes.
+TEST_F(BasicConnection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
+    redis_server strict;
+    strict.checked_command({"CONFIG", "SET", "client-query-buffer-limit", "1048576"});
+    child_process child{[&] {
+        std::signal(SIGPIPE, SIG_DFL);
+        basic::connection direct{options_for(strict.unix_socket())};
+        basic::connection made{[&] { return ::redisConnectUnix(strict.unix_socket().path.c_str()); }};
+        const std::string value(8'000'000, 'x');
+        for (auto* const through : {&direct, &made})
+            EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return through->command({"SET", "a", value}); }));
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+TEST_F(BasicConnection, SendsALargeRequestDespiteSignals) {
+    std::string value;
+    for (int i = 0; i < 1'000'000; ++i)
+        value += std::to_string(i);
+    basic::connection direct{options_for(server.unix_socket())};
+    const signal_storm storm;
+    EXPECT_TRUE(direct.command({"ECHO", value}).text() == value);
+}
+
+TEST_F(BasicConnection, TimesOutWhileSendingALargeRequest) {
+    basic::connection direct{options_for(server.unix_socket(), 300ms)};
+    direct.connect();
+    const auto silence = frozen(server);
+    const auto failure = error_of([&] { return direct.command({"SET", "a", std::string(8'000'000, 'x')}); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_THAT(failure.what(), HasSubstr("sending"));
+}
+
+TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {
+    const std::string megabyte(1 << 20, 'x');
+    const detail::command_words command(4'097, megabyte);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "2 GiB", [&] { return hiredis::encode({command}); }));
+}
+
+TEST_F(BasicConnection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
+
+TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
+    basic::connection own{options_for(proxy.where(), 300ms)};
+    own.connect();
+    proxy.black_hole(direction::to_client);
+    const signal_storm storm;
+    EXPECT_TRUE(takes_between(300ms, 1s,
+                              [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { return own.command({"PING"}); })); }));
+    EXPECT_GT(storm.count(), 0U);
+}
+
+TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
+
+TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
+    int calls = 0;
+    basic::connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};
+    const basic::px_lock lock{own, "thing"};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "lock:thing", [&] { return lock.acquire(); }));
+    EXPECT_EQ(lock.acquire().release(), release_result::released);
+    EXPECT_EQ(calls, 2);
+}
+
+#ifdef TRANCA_TEST_HIREDIS_SSL
+TEST_F(BasicConnection, UsesTlsThroughAFactory) {
+    redis_server secure{{.password = "s3cret", .tls = &certificates()}};
+    const auto connect_to = [&](const std::string& host, const std::filesystem::path& authority) {
+        return basic::connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
+    };
+    const auto logins = secure.raw().calls("auth");
+    EXPECT_TRUE(fails_with(errc::connect_failed, "verify",
+                           [&] { connect_to("localhost", certificates().unrelated_ca()).connect(); }));
+    const auto* const unlisted_name = "127.1";  // It resolves to 127.0.0.1.
+    EXPECT_TRUE(
+        fails_with(errc::connect_failed, "verify", [&] { connect_to(unlisted_name, certificates().ca()).connect(); }));
+    EXPECT_EQ(secure.raw().calls("auth"), logins + 1) << "only the test itself has logged in";
+
+    auto own = connect_to("localhost", certificates().ca());
+    auto held = basic::px_lock{own, "thing"}.acquire();
+    const std::string several_records(100'000, 'x');
+    EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
+    kill_connections(secure);
+    EXPECT_EQ(own.command({"PING"}).text(), "PONG");
+    EXPECT_EQ(held.release(), release_result::released);
+}
+#else
+TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
+#endif
+
+class BorrowedContext : public basic_fixture {
+protected:
+    [[nodiscard]] basic::reply run(const char* command) {
+        return basic::reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};
+    }
+
+    const unique_context context = plain_context(proxy.where());
+    const basic::context_adapter lent{*context};
+    basic::connection borrowed{lent};
+    const basic::px_lock lock{borrowed, "thing"};
+};
+
+TEST_F(BorrowedContext, RejectsUnsentCommandsAndLeavesThemIntact) {
+    ::redisAppendCommand(context.get(), "ECHO mine");
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(run("PING").text(), "mine");
+}
+
+TEST_F(BorrowedContext, NeverMistakesAnUnreadReplyForAGrant) {
+    lock.acquire().abandon();
+    ::redisAppendCommand(context.get(), "SET a 1");
+    ::redisAppendCommand(context.get(), "SET b 2");
+    ::redisBufferWrite(context.get(), nullptr);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr) << "the application must not get our replies either";
+}
+
+TEST_F(BorrowedContext, UsesItsOwnTimeout) {
+    proxy.delay_replies(3'000ms, "PING");
+    ::redisSetTimeout(context.get(), {.tv_sec = 4, .tv_usec = 0});
+    EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
+    ::redisSetTimeout(context.get(), {.tv_sec = 1, .tv_usec = 0});
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return borrowed.command({"PING"}); }));
+    EXPECT_NE(context->err, 0);
+}
+
+TEST_F(BorrowedContext, SurvivesAPauseOfUpTo30SecondsIfItHasNoTimeout) {
+    proxy.delay_replies(29'000ms, "PING");
+    EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
+    proxy.black_hole(direction::to_client);
+    EXPECT_TRUE(takes_between(30s, 31s, [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { borrowed.connect(); })); }));
+}
+
+TEST_F(BorrowedContext, IsNotMonopolizedByABusyThread) {
+    auto held = lock.acquire();
+    proxy.delay_replies(100ms, "PING");
+    const std::jthread busy{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested())
+            borrowed.command({"PING"});
+    }};
+    for (int round = 0; round < 10; ++round) {
+        std::this_thread::sleep_for(50ms);
+        EXPECT_TRUE(takes_between(0ms, 250ms, [&] { EXPECT_TRUE(held.extend()); }));
+    }
+}
+
+TEST_F(BorrowedContext, FailsAfterAnUnreadErrorReply) {
+    ::redisAppendCommand(context.get(), "NONSENSE");
+    ::redisBufferWrite(context.get(), nullptr);
+    EXPECT_TRUE(fails_with(errc::server, [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr);
+}
+
+TEST_F(BorrowedContext, FailsIfASlowScriptMakesRedisRejectItsEcho) {
+    const auto busy = busy_script(server);
+    EXPECT_TRUE(fails_with(errc::busy_script, [&] { return lock.try_acquire(); }));
+    EXPECT_NE(context->err, 0);
+}
+
+TEST_F(BorrowedContext, KeepsItsSocketOptions) {
+    proxy.hold("PING");
+    auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
+    proxy.forward_held();
+    pong.get();
+    EXPECT_FALSE(os::has_keepalive(context->fd));
+}
+
+TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {
+    {
+        auto held = lock.acquire();
+        ::redisAppendCommand(context.get(), "PING");
+        EXPECT_EQ(held.release(), release_result::unknown);
+        EXPECT_FALSE(held);
+        EXPECT_EQ(raw.get("lock:thing"), held.owner_token());
+        void* unread = nullptr;
+        ::redisGetReply(context.get(), &unread);
+        ::freeReplyObject(unread);
+    }
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
+TEST_F(BorrowedContext, CannotBeSharedWithARenewingThread) {
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{lock.acquire()}; }));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
+    auto held = lock.acquire();
+    proxy.reset_connections();
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return held.extend(); }));
+    const auto replacement = plain_context(server.tcp());
+    lent.reset(*replacement);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST_F(BorrowedContext, IsSharedByTheCopiesOfItsAdapter) {
+    basic::connection second{lent};
+    const auto replacement = plain_context(server.tcp());
+    basic::context_adapter{lent}.reset(replacement.get());
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { lent.reset(nullptr); }));
+    proxy.reset_connections();
+    EXPECT_EQ(second.command({"CLIENT", "ID"}).integer(), borrowed.command({"CLIENT", "ID"}).integer());
+}
+
+TEST_F(BorrowedContext, IsRejectedAfterForkOrIfItDoesNotBlock) {
+    child_process child{[&] { EXPECT_TRUE(fails_with(errc::forked, [&] { return lock.try_acquire(); })); }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    const unique_context nonblocking{::redisConnectNonBlock("127.0.0.1", server.port())};
+    lent.reset(*nonblocking);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "blocking", [&] { return lock.try_acquire(); }));
+}
+
+#if HIREDIS_MAJOR >= 1
+TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
+    int pushes = 0;
+    context->privdata = &pushes;
+    ::redisSetPushCallback(context.get(), [](void* count, void* message) {
+        ++*static_cast<int*>(count);
+        ::freeReplyObject(message);
+    });
+    for (const char* const command : {"HELLO 3", "CLIENT TRACKING ON", "GET cached"})
+        ASSERT_FALSE(run(command).is_error());
+    raw.set("cached", "changed");
+    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_GE(pushes, 1);
+}
+#endif
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,80 @@
+// The kinds of connection that need nothing but hiredis, each set up as an application would.
+#include "core/contract/connection_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+static_assert(__cplusplus == 201703L, "this suite shows that the basic tier works as C++17");
+
+std::shared_ptr<context_pool> filled_pool(const address& server, milliseconds timeout) {
+    return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, contract_pool_size);
+}
+
+std::shared_ptr<basic::connection> owned(const address& server, milliseconds timeout) {
+    auto options = options_for(server, timeout);
+    options.password = contract_password;
+    options.database = std::stoi(contract_database);
+    options.connect_timeout = timeout;
+    return std::make_shared<basic::connection>(options);
+}
+
+std::shared_ptr<basic::connection> factory(const address& server, milliseconds timeout) {
+    return std::make_shared<basic::connection>([=] { return log_in(server, timeout); });
+}
+
+std::shared_ptr<basic::connection> borrowed(const address& server, milliseconds timeout) {
+    const std::shared_ptr<redisContext> context{log_in(server, timeout), ::redisFree};
+    const basic::context_adapter lent{*context};
+    return {new basic::connection{lent}, borrowing_deleter{context, lent}};
+}
+
+std::shared_ptr<basic::connection> pool(const address& server, milliseconds timeout) {
+    return connection_on(filled_pool(server, timeout), [](context_pool& contexts) { return contexts.adapter(); });
+}
+
+// A typical wrapper class, which detects a broken context only by using it, reconnects for the next command, and has a
+// single type of exception.
+class application_client {
+public:
+    application_client(const address& server, milliseconds timeout)
+        : contexts_([=] { return log_in(server, timeout); }, 1), timeout_(timeout) {}
+
+    basic::reply run(const detail::command_words& command) {
+        const auto give_back = [this](redisContext* used) { contexts_.give_back(used); };
+        const std::shared_ptr<redisContext> context{contexts_.take(), give_back};
+        if (context->err != 0) throw std::runtime_error{context->errstr};
+        try {
+            auto result = hiredis::round_trip(*context, {command}, timeout_).front();
+            // Before Redis 7, the error of a script has the code in the middle.
+            const bool is_replica = result.is_error() && result.text().find("READONLY") != std::string::npos;
+            if (is_replica) hiredis::invalidate(*context);
+            return result;
+        } catch (const error& failure) {
+            throw std::runtime_error{failure.text()};
+        }
+    }
+
+private:
+    context_pool contexts_;
+    milliseconds timeout_;
+};
+
+std::shared_ptr<basic::connection> function(const address& server, milliseconds timeout) {
+    return connection_on(std::make_shared<application_client>(server, timeout), [](application_client& client) {
+        const auto run = [&client](const auto& command, std::string_view) { return client.run(command); };
+        return basic::function_adapter(run, basic::delivery::at_most_once, basic::thread_safety::thread_safe);
+    });
+}
+
+}  // namespace
+
+std::vector<connection_kind> connection_kinds() {
+    constexpr bool contexts = true, forwards = false, reconnects = true, stays_broken = false;
+    return {{"owned", owned, contexts, reconnects},
+            {"factory", factory, contexts, reconnects},
+            {"borrowed", borrowed, contexts, stays_broken},
+            {"pool", pool, contexts, reconnects},
+            {"function", function, forwards, reconnects}};
+}
+
+}  // namespace tranca::testing

@@ -1,0 +1,152 @@
+// basic::renewing_guard. The merge gate also runs these tests under ThreadSanitizer.
+#include "core/contract/connection_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using basic::renewing_guard;
+
+static_assert(!std::is_copy_constructible_v<renewing_guard> && std::is_nothrow_move_assignable_v<renewing_guard>);
+static_assert(!std::is_constructible_v<bool, renewing_guard>, "a temporary guard would release at once");
+
+class Renewing : public connection_fixture {
+protected:
+    static constexpr milliseconds ttl{1'500};
+
+    [[nodiscard]] static command_match renewal() { return matching_regex("PEXPIRE"); }
+
+    const basic::px_lock job{redis, "job", {ttl}};
+    const std::shared_ptr<basic::connection> other = connect_directly();
+    const basic::px_lock rival{*other, "job"};
+};
+INSTANTIATE_FOR_CONNECTIONS_WITH(Renewing, can_reconnect);
+
+TEST_P(Renewing, KeepsALockAndAPermitThroughARestartAndThenCommits) {
+    const basic::atomic_semaphore permits{redis, "calls", 1, {ttl}};
+    renewing_guard held{job.acquire()};
+    const renewing_guard permit{permits.acquire()};
+    const auto are_held = [&] { return held && permit; };
+    EXPECT_TRUE(throughout(5 * ttl, are_held));
+    EXPECT_LE(proxy.commands(renewal()), 40U);
+
+    server.checked_command({"SAVE"});
+    server.sigkill();
+    EXPECT_TRUE(throughout(300ms, are_held));
+    server.start_again();
+    EXPECT_TRUE(throughout(5 * ttl, are_held));
+    EXPECT_EQ(permits.available(), 0);
+    EXPECT_EQ(held.commit({{"INCR", "done"}})[0].integer(), 1);
+    EXPECT_FALSE(held);
+    EXPECT_FALSE(is_locked(job));
+}
+
+TEST_P(Renewing, TurnsFalseBeforeARivalGetsTheLockAlthoughARenewalHangs) {
+    const renewing_guard held{job.acquire()};
+    proxy.black_hole(direction::to_server);
+    const auto next = rival.acquire();
+    EXPECT_TRUE(takes_between(0ms, 100ms, [&] { EXPECT_FALSE(held); }));
+    proxy.pass();
+}
+
+TEST_P(Renewing, StaysFalseIfARenewalIsAnsweredTooLate) {
+    const basic::px_lock brief{redis, "job", {10s, 9s}};
+    renewing_guard held{brief.acquire()};
+    proxy.delay_replies(800ms, renewal());
+    std::this_thread::sleep_for(1'200ms);  // The renewal was sent after 330 ms, so it would last until 1,320 ms.
+    EXPECT_FALSE(held);
+    EXPECT_THROW(held.transaction({{"INCR", "done"}}), lease_lost);
+    EXPECT_EQ(held.detach(), "");
+    held = {};
+    EXPECT_FALSE(is_locked(job));
+}
+
+TEST_P(Renewing, NoticesADeletedKeyAtItsNextRenewal) {
+    const renewing_guard held{job.acquire()};
+    inspect({"DEL", job.main_key()});
+    EXPECT_TRUE(eventually(ttl / 2, [&] { return !held; }));
+    EXPECT_FALSE(is_locked(job));
+}
+
+TEST_P(Renewing, ReleasesAfterARenewalThatIsInProgress) {
+    renewing_guard held{job.acquire()};
+    proxy.hold(renewal());
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    const auto resumer = call_after(200ms, [&] {
+        EXPECT_FALSE(held);
+        proxy.forward_held();
+    });
+    EXPECT_EQ(held.release(), release_result::released);
+    proxy.forget_commands();
+    std::this_thread::sleep_for(ttl);
+    EXPECT_THAT(proxy.commands(), IsEmpty());
+    EXPECT_TRUE(held.is_released());
+}
+
+TEST_P(Renewing, IsFalseForOtherThreadsWhileItsCommitIsUnanswered) {
+    renewing_guard held{job.acquire()};
+    proxy.hold_reply(matching_regex(" INCR "));
+    auto writer = std::async(std::launch::async, [&] { return held.commit({{"INCR", "done"}}); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_FALSE(held);
+    proxy.forward_held();
+    writer.get();
+}
+
+TEST_P(Renewing, GoesOnAfterTransactionsAndAFailedCommit) {
+    renewing_guard held{job.reading({{"GET", "steps"}}).acquire()};
+    for (int step = 0; step < 20; ++step) {
+        held.transaction({{"INCR", "steps"}});
+        std::this_thread::sleep_for(100ms);
+    }
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return held.commit({{"LPOP", "steps"}}); }));
+    const renewing_guard moved = std::move(held);
+    EXPECT_TRUE(throughout(ttl, [&] { return moved && moved.safe_until() > clock::now(); }));
+    EXPECT_TRUE(moved.replies()[0].is_nil());
+    EXPECT_EQ(inspect({"GET", job.main_key()}), moved.owner_token());
+}
+
+TEST_P(Renewing, IsNotStarvedByTransactionsInATightLoop) {
+    renewing_guard held{job.acquire()};
+    proxy.delay_replies(100ms);
+    for (int step = 0; step < 50; ++step)
+        held.transaction({{"INCR", "steps"}});
+    EXPECT_TRUE(held);
+}
+
+TEST_P(Renewing, StopsWhenItIsDetached) {
+    renewing_guard held{job.acquire()};
+    const auto token = held.detach();
+    EXPECT_TRUE(job.extend(token));
+    EXPECT_FALSE(held);
+    EXPECT_TRUE(eventually(2 * ttl, [&] { return !is_locked(job); }));
+}
+
+TEST_P(Renewing, NeedsNoThreadForABusyLockOrOneWithoutATtl) {
+    const auto taken = rival.acquire();
+    const auto threads = thread_count();
+    renewing_guard busy{job.try_acquire()};
+    const renewing_guard forever{basic::naive_lock{redis, "naive"}.acquire()};
+    EXPECT_TRUE(busy.empty() && !busy && forever);
+    EXPECT_THROW(busy.commit({{"INCR", "done"}}), lease_lost);
+    EXPECT_EQ(thread_count(), threads);
+}
+
+TEST_P(Renewing, StaysWithTheParentThatForksDuringARenewal) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    renewing_guard held{job.acquire()};
+    proxy.hold(renewal());
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    child_process child{[&] {
+        EXPECT_FALSE(held);
+        EXPECT_FALSE(held.extend());
+        EXPECT_THROW(held.commit({{"INCR", "done"}}), lease_lost);
+        EXPECT_EQ(held.release(), release_result::not_held);
+        held = {};
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    proxy.forward_held();
+    EXPECT_TRUE(throughout(ttl, [&] { return held && is_locked(job); }));
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,148 @@
+// Locks and commands on a healthy server.
+#include "core/contract/connection_fixture.hpp"
+#include "core/spellings.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using Requests = connection_fixture;
+INSTANTIATE_FOR_EACH_CONNECTION(Requests);
+
+TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
+    const auto check = [&](const basic::acquirable& primitive) {
+        SCOPED_TRACE(primitive.main_key());
+        auto held = primitive.try_acquire();
+        EXPECT_TRUE(is_locked(primitive));
+        EXPECT_TRUE(held.extend());
+        EXPECT_TRUE(primitive.try_acquire().empty());
+        EXPECT_EQ(held.release(), release_result::released);
+        EXPECT_FALSE(is_locked(primitive));
+    };
+    redis.connect();
+    check(basic::naive_lock{redis, "naive"});
+    check(basic::timeout_lock{redis, "timeout"});
+    check(basic::px_lock{redis, "px"});
+    check(basic::clock_semaphore{redis, "clock", 1});
+    check(basic::fair_semaphore{redis, "fair", 1});
+    check(basic::guarded_semaphore{redis, "guarded", 1});
+    check(basic::atomic_semaphore{redis, "atomic", 1});
+}
+
+TEST_P(Requests, TakeOneCommandToAcquireAndOneToRelease) {
+    lock.acquire().release();
+    proxy.forget_commands();
+    lock.acquire().release();
+    EXPECT_EQ(proxy.commands().size() - proxy.commands("ECHO|AUTH|SELECT"), 2U);
+}
+
+TEST_P(Requests, LoseNoUpdateAmongThreads) {
+    const auto shared = connect_directly();
+    const basic::px_lock counter{*shared, "counter"};
+    shared->command({"SET", "count", 0});
+    run_on_threads(24, [&] {
+        for (int round = 0; round < 3; ++round) {
+            auto held = counter.acquire();
+            held.commit({{"SET", "count", std::stoi(shared->command({"GET", "count"}).text()) + 1}});
+        }
+    });
+    EXPECT_EQ(inspect({"GET", "count"}), "72");
+}
+
+TEST_P(Requests, GiveEachThreadItsOwnReplies) {
+    const auto shared = connect_directly();
+    run_on_threads(24, [&] {
+        for (int round = 0; round < 10; ++round) {
+            const auto marker = random_token();
+            EXPECT_EQ(shared->transaction({{"ECHO", marker}})[0].text(), marker);
+            EXPECT_EQ(shared->command({"ECHO", marker}).text(), marker);
+        }
+    });
+}
+
+TEST_P(Requests, CommitAListThatWasBuiltInALoop) {
+    std::vector<basic::connection::arguments> writes;
+    const std::string prefix = "a prefix that is too long for a short string:";
+    for (int item = 1; item <= 3; ++item)
+        writes.push_back({"INCRBY", prefix + std::to_string(item), item * 10});
+    lock.acquire().commit(writes);
+    EXPECT_EQ(inspect({"GET", prefix + "1"}), "10");
+    EXPECT_EQ(inspect({"GET", prefix + "3"}), "30");
+}
+
+TEST_P(Requests, AcceptEachSpellingInCxx17) { expect_each_spelling_to_work(redis); }
+
+TEST_P(Requests, AreRejectedBeforeSendingIfTheyLeaveStateBehind) {
+    redis.connect();
+    proxy.forget_commands();
+    const command_list rejected{{},
+                                {"WATCH", "a"},
+                                {"multi"},
+                                {"EXEC"},
+                                {"SELECT", 1},
+                                {"AUTH", "s3cret"},
+                                {"HELLO", 3},
+                                {"RESET"},
+                                {"SUBSCRIBE", "a", "b"},
+                                {"MONITOR"},
+                                {"CLIENT", "REPLY", "SKIP"}};
+    for (const auto& each : rejected) {
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.pipeline({{"PING"}, each}); }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.transaction({{"PING"}, each}); }));
+        const auto failure = error_of([&] { return redis.command(each); });
+        EXPECT_EQ(failure.reason(), errc::invalid_argument);
+        EXPECT_THAT(failure.what(), Not(HasSubstr("s3cret")));
+    }
+    EXPECT_THAT(proxy.commands(), IsEmpty());
+}
+
+TEST_P(Requests, RunATransactionWithMultiWhereverThereIsAContext) {
+    const auto replies = redis.transaction({{"GET", "a"}, {"SET", "a", "x"}, {"STRLEN", "a"}});
+    EXPECT_TRUE(replies[0].is_nil());
+    EXPECT_TRUE(replies[1].succeeded());
+    EXPECT_EQ(replies[2].integer(), 1);
+    EXPECT_EQ(proxy.commands("MULTI"), kind.has_contexts ? 1U : 0U);
+    EXPECT_TRUE(error_of([&] { return redis.transaction({{"INCR", "b"}, {"INCR", "a"}}); }).in_doubt());
+}
+
+TEST_P(Requests, ContinueAfterAnErrorReply) {
+    redis.command({"SET", "a", "x"});
+    const auto failure = error_of([&] { return redis.command({"LPOP", "a"}); });
+    EXPECT_EQ(failure.reason(), errc::wrong_type);
+    EXPECT_FALSE(failure.in_doubt());
+    const auto replies = redis.pipeline({{"LPOP", "a"}, {"GET", "a"}});
+    EXPECT_TRUE(replies.at(0).is_error());
+    EXPECT_EQ(replies.at(1).text(), "x");
+}
+
+TEST_P(Requests, AreNeverResent) {
+    proxy.swallow_reply("INCR");
+    EXPECT_TRUE(error_of([&] { return redis.command({"INCR", "a"}); }).in_doubt());
+    EXPECT_EQ(inspect({"GET", "a"}), "1");
+}
+
+TEST_P(Requests, AreNotRepeatedIfAnErrorQuotesThatOfAReplica) {
+    const command_list writes{{"INCR", "a"}, {"XCLAIM", "READONLY You can't", "group", "consumer", 0, "1-1"}};
+    EXPECT_TRUE(error_of([&] { return lock.acquire().commit(writes); }).in_doubt());
+    EXPECT_EQ(inspect({"GET", "a"}), "1");
+    EXPECT_TRUE(error_of([&] { return redis.transaction(writes); }).in_doubt());
+    EXPECT_EQ(inspect({"GET", "a"}), "2");
+}
+
+TEST_P(Requests, NeverReceiveTheLateReplyToAnEarlierOne) {
+    inspect({"SET", lock.main_key(), "another program"});
+    EXPECT_TRUE(lock.try_acquire().empty());
+    proxy.hold_reply(matching_regex("heartbeat"));
+    EXPECT_TRUE(error_of([&] { return redis.command({"SET", "heartbeat", 1}); }).in_doubt());
+    proxy.forward_held();
+    if (kind.can_reconnect) EXPECT_TRUE(lock.try_acquire().empty());
+    else EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return lock.try_acquire(); }));
+}
+
+TEST_P(Requests, AreCheckedByConnect) {
+    server.sigkill();
+    proxy.refuse_connections();
+    EXPECT_TRUE(error_of([&] { redis.connect(); }).temporary());
+}
+
+}  // namespace
+}  // namespace tranca::testing

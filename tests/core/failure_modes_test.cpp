@@ -1,0 +1,136 @@
+// The failure mode of each basic primitive, and that the next stage does not have it. verify/interleave searches for
+// the same failures in every order of the clients' commands.
+#include "core/core_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using basic::atomic_semaphore;
+using basic::clock_semaphore;
+using basic::fair_semaphore;
+using basic::guarded_semaphore;
+using basic::naive_lock;
+using basic::px_lock;
+using basic::timeout_lock;
+
+class FailureMode : public basic_fixture {
+protected:
+    /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
+    template <class Lock>
+    [[nodiscard]] auto begin_attempt(const Lock& lock) {
+        auto attempt = std::async(std::launch::async, [lock] { return lock.try_acquire(); });
+        EXPECT_TRUE(eventually(generous_timeout, [&] {
+            return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms);
+        }));
+        return attempt;
+    }
+};
+
+TEST_F(FailureMode, NaiveLockStaysHeldAfterACrash) {
+    const auto is_free_after_a_crash = [&](const basic::acquirable& lock) {
+        lock.acquire().abandon();
+        let_expire();
+        return !lock.try_acquire().empty();
+    };
+    EXPECT_FALSE(is_free_after_a_crash(naive_lock{redis, "first"}));
+    EXPECT_TRUE(is_free_after_a_crash(timeout_lock{redis, "second"}));
+}
+
+// The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.
+TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
+    const auto holders = [&]<class Lock>(const Lock& late, const Lock& next) {
+        proxy.hold("PEXPIRE");
+        auto attempt = begin_attempt(late);
+        raw.del("lock:thing");  // A waiter gave the key a TTL, which has now expired.
+        const auto second = next.try_acquire();
+        proxy.forward_held();
+        attempt.wait();
+        let_expire(1s);
+        const auto third = next.try_acquire();
+        return int{!!second} + int{!!third};
+    };
+    const basic::lock_options brief{.ttl = 1s}, lasting{.ttl = 60s};
+    EXPECT_EQ(holders(timeout_lock{proxied, "thing", brief}, timeout_lock{redis, "thing", lasting}), 2);
+    raw.flush();
+    EXPECT_EQ(holders(px_lock{proxied, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
+}
+
+TEST_F(FailureMode, PxLockIsGrantedWhileAPausedHolderIsAboutToWrite) {
+    const px_lock lock{redis, "thing"};
+    const auto paused = lock.acquire();
+    const bool decided_to_write = static_cast<bool>(paused);
+    let_expire();  // The pause falls between that check and the write.
+    const auto next = lock.try_acquire();
+    EXPECT_TRUE(decided_to_write && next);
+}
+
+TEST_F(FailureMode, ClockSemaphoreGivesAHeldPermitToASlowClock) {
+    const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
+        raw.flush();
+        const auto first = Semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
+        const auto second = Semaphore{redis, "thing", 1, {.now = clock_at(skew)}}.try_acquire();
+        return int{!!first} + int{!!second};
+    };
+    constexpr std::in_place_type_t<clock_semaphore> clocked;
+    constexpr std::in_place_type_t<fair_semaphore> fair;
+    EXPECT_EQ(holders(clocked, -10ms), 2);
+    EXPECT_EQ(holders(fair, -10ms), 1);
+    EXPECT_EQ(holders(fair, -1h), 1);
+    EXPECT_EQ(holders(fair, 9s), 1);
+    EXPECT_EQ(holders(fair, 11s), 2) << "a clock that is fast by the TTL still expires others";
+}
+
+class Overtaking : public FailureMode {
+protected:
+    /// Returns how many clients get the only permit if one of them is overtaken before its second transaction.
+    [[nodiscard]] int holders(const auto& overtaken, const auto& other, bool helper_lock_expires = false) {
+        raw.flush();
+        proxy.hold(nth(2, "MULTI"));
+        auto attempt = begin_attempt(overtaken);
+        if (helper_lock_expires) raw.del("lock:thing");
+        const auto second = other.try_acquire();
+        proxy.forward_held();
+        const auto first = attempt.get();
+        return int{!!first} + int{!!second};
+    }
+
+    [[nodiscard]] static guarded_semaphore guarded(basic::connection& through) {
+        return {through, "thing", 1, {}, {.ttl = 60s, .wait = 10ms}};
+    }
+};
+
+TEST_F(Overtaking, ExceedsTheLimitOfAFairSemaphore) {
+    EXPECT_EQ(holders(fair_semaphore{proxied, "thing", 1}, fair_semaphore{redis, "thing", 1}), 2);
+    EXPECT_EQ(holders(guarded(proxied), guarded(redis)), 1);
+}
+
+TEST_F(Overtaking, KeepsTheLimitOfAGuardedSemaphoreEvenIfItsLockExpires) {
+    EXPECT_EQ(holders(guarded(proxied), guarded(redis), true), 1);
+    EXPECT_THAT(raw.keys(), ElementsAre("thing:counter"));
+}
+
+// To the other clients, one that never receives the reply to its first write might as well have crashed.
+TEST_F(FailureMode, GuardedSemaphoreIsBusyAfterACrashDuringAnAttempt) {
+    const auto admits_another = [&](const auto& crashing, const auto& other, const char* first_write) {
+        crashing.acquire().release();
+        proxy.hold_reply(first_write);
+        auto attempt = begin_attempt(crashing);
+        const auto permit = other.try_acquire_for(100ms);
+        proxy.forward_held();
+        return !permit.empty();
+    };
+    EXPECT_FALSE(admits_another(guarded_semaphore{proxied, "thing", 5}, guarded_semaphore{redis, "thing", 5}, "SET"));
+    EXPECT_TRUE(admits_another(atomic_semaphore{proxied, "thing", 5}, atomic_semaphore{redis, "thing", 5}, "EVAL"));
+}
+
+TEST_F(FailureMode, AtomicSemaphoreIsGrantedWhileAPausedHolderIsAboutToAct) {
+    const atomic_semaphore permits{redis, "thing", 1};
+    const auto paused = permits.acquire();
+    const bool decided_to_act = static_cast<bool>(paused);
+    let_expire();
+    const auto next = permits.try_acquire();
+    EXPECT_TRUE(decided_to_act && next);
+}
+
+}  // namespace
+}  // namespace tranca::testing

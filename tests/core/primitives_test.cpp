@@ -1,0 +1,476 @@
+// The behavior that all basic primitives share.
+#include <fstream>
+
+#include "core/core_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+static_assert(!std::is_copy_constructible_v<basic::guard> && !std::is_copy_assignable_v<basic::guard>);
+static_assert(std::is_nothrow_move_constructible_v<basic::guard> && std::is_nothrow_move_assignable_v<basic::guard>);
+static_assert(!std::is_constructible_v<bool, basic::guard>, "a temporary guard would release before the body of an if");
+
+template <class Lock>
+class Primitive : public basic_fixture {
+protected:
+    [[nodiscard]] static Lock make_on(basic::connection& through, const basic::lock_options& options = {},
+                                      const std::string& name = "thing") {
+        if constexpr (std::is_same_v<Lock, basic::naive_lock>) return {through, name, {.poll = options.poll}};
+        else if constexpr (is_lock) return {through, name, options};
+        else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
+    }
+
+    /// Matches the command whose reply tells the next attempt that it has succeeded.
+    [[nodiscard]] static command_match grant() {
+        if (is_atomic_semaphore) return matching_regex("ZCOUNT");
+        return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, basic::clock_semaphore> ? 1 : 2, "EXEC");
+    }
+
+    [[nodiscard]] bool is_free() { return raw.exists(lock.main_key()) + raw.exists("thing:owner") == 0; }
+
+    static constexpr bool is_lock = std::is_constructible_v<Lock, basic::connection&, std::string>;
+    static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, basic::atomic_semaphore>;
+    const Lock lock = make_on(proxied), rival = make_on(redis);
+    const std::string quoted_key = '"' + lock.main_key() + '"';
+};
+using all_primitives = ::testing::Types<basic::naive_lock, basic::timeout_lock, basic::px_lock, basic::clock_semaphore,
+                                        basic::fair_semaphore, basic::guarded_semaphore, basic::atomic_semaphore>;
+TYPED_TEST_SUITE(Primitive, all_primitives);
+
+TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
+    const auto context = plain_context(this->server.tcp());
+    basic::connection borrowed{basic::context_adapter{*context}};
+    context_pool pool{this->server.tcp(), 2};
+    basic::connection pooled{pool.adapter()};
+    for (auto* const through : {&this->proxied, &borrowed, &pooled}) {
+        {
+            auto held = this->make_on(*through).try_acquire();
+            EXPECT_TRUE(held.extend());
+            EXPECT_TRUE(this->rival.try_acquire().empty());
+        }
+        EXPECT_TRUE(this->is_free());
+    }
+}
+
+TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
+    context_pool pool{this->server.tcp(), 2};
+    basic::connection pooled{pool.adapter()};
+    for (auto* const through : {&this->redis, &pooled}) {
+        const auto shared = this->make_on(*through);
+        through->command({"SET", "count", "0"});
+        run_on_threads(6, [&] {
+            for (int round = 0; round < 5; ++round) {
+                const auto held = shared.acquire();
+                const int count = std::stoi(through->command({"GET", "count"}).text());
+                through->command({"SET", "count", std::to_string(count + 1)});
+            }
+        });
+        EXPECT_TRUE(this->is_free());
+        const bool has_known_race =
+            std::is_same_v<TypeParam, basic::clock_semaphore> || std::is_same_v<TypeParam, basic::fair_semaphore>;
+        if (has_known_race) continue;
+        EXPECT_EQ(this->raw.get("count"), "30");
+    }
+}
+
+TYPED_TEST(Primitive, WorksThroughAClientThatResendsEveryCommand) {
+    basic::connection resending{basic::function_adapter([&](const auto& command, auto) {
+        return this->redis.pipeline({command, command}).back();
+    })};
+    auto held = this->make_on(resending).try_acquire();
+    EXPECT_TRUE(held.extend());
+    EXPECT_TRUE(this->make_on(resending).try_acquire().empty());
+    EXPECT_EQ(held.release(), release_result::unknown);
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Primitive, IsExtendedAndReleasedByItsTokenInAnotherProcess) {
+    const auto detached = this->lock.acquire().detach();
+    EXPECT_EQ(this->rival.try_acquire().detach(), "");
+    child_process child{[&] {
+        EXPECT_TRUE(this->rival.extend(detached));
+        EXPECT_EQ(this->rival.release(detached), release_result::released);
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    EXPECT_FALSE(this->lock.extend(detached));
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Primitive, IgnoresAStaleEmptyOrForeignToken) {
+    const auto stale = this->lock.acquire().detach();
+    this->lock.release(stale);
+    auto held = this->lock.acquire();
+    auto other = this->make_on(this->redis, {}, "other").acquire();
+    for (const auto& wrong : {stale, ""s, other.owner_token()}) {
+        EXPECT_FALSE(this->rival.extend(wrong));
+        EXPECT_NE(this->rival.release(wrong), release_result::released);
+    }
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(other.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
+    auto held = this->rival.acquire();
+    const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});
+    EXPECT_TRUE(rarely_polling.try_acquire_for(std::chrono::hours::min()).empty());
+    EXPECT_TRUE(takes_between(200ms, 1s, [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(200ms).empty()); }));
+    const auto releaser = call_after(10ms, [&] { held.release(); });
+    EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max()));
+}
+
+TYPED_TEST(Primitive, StopsWaitingOnRequest) {
+    const auto held = this->rival.acquire();
+    const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});
+    const std::stop_source stop;
+    const auto stopper = call_after(500ms, [source = stop]() mutable { source.request_stop(); });
+    EXPECT_TRUE(takes_between(400ms, 700ms,
+                              [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(2h, stop.get_token()).empty()); }));
+
+    this->proxy.forget_commands();
+    EXPECT_TRUE(fails_with(errc::stopped, this->quoted_key, [&] { return this->lock.acquire(stop); }));
+    EXPECT_THAT(this->proxy.commands(), IsEmpty());
+}
+
+TYPED_TEST(Primitive, NeverReleasesOrExtendsTheLockOfItsSuccessor) {
+    auto stale = this->lock.acquire();
+    this->raw.del(this->lock.main_key());
+    auto next = this->rival.acquire();
+    EXPECT_FALSE(stale.extend());
+    EXPECT_FALSE(stale);
+    EXPECT_EQ(stale.release(), this->is_lock ? release_result::taken : release_result::expired);
+    EXPECT_EQ(next.release(), release_result::released);
+    EXPECT_EQ(next.release(), release_result::not_held);
+}
+
+TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
+    auto held = this->lock.acquire();
+    make_wrong_type(this->server, this->lock.main_key());
+    EXPECT_EQ(held.release(), release_result::taken);
+    EXPECT_EQ(this->raw.checked_command({"LLEN", this->lock.main_key()}), 1);
+}
+
+TYPED_TEST(Primitive, AcceptsBinaryNames) {
+    const auto name = "a b\r\n\0%s{"s;
+    const auto held = this->make_on(this->redis, {}, name).acquire();
+    const auto* const semaphore_prefix = this->is_atomic_semaphore ? "atomic-semaphore:" : "";
+    EXPECT_EQ(this->raw.exists((this->is_lock ? "lock:" : semaphore_prefix) + name), 1);
+}
+
+TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
+    for (const auto& name : {""s, std::string(1024 * 1024 + 1, 'x')})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->proxied, {}, name); }));
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, "poll", [&] { return this->make_on(this->proxied, {.poll = 0ms}); }));
+    EXPECT_EQ(this->proxy.connections_seen(), 0U);
+}
+
+TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
+    auto held = this->rival.acquire();
+    this->server.sigkill();
+    EXPECT_TRUE(fails_with(errc::connect_failed, this->quoted_key, [&] { return held.extend(); }));
+    EXPECT_TRUE(held);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    const auto failure = error_of([&] { return this->rival.acquire(); });
+    EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
+    EXPECT_FALSE(failure.in_doubt());
+}
+
+TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
+    basic::connection impatient{options_for(this->server.tcp(), 500ms)};
+    this->make_on(impatient).acquire().release();
+    const auto silence = frozen(this->server);
+    const auto failure = error_of([&] { return this->make_on(impatient).acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
+    const bool starts_with_a_read = std::is_same_v<TypeParam, basic::guarded_semaphore>;
+    EXPECT_EQ(failure.in_doubt(), !starts_with_a_read);
+}
+
+TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
+    auto held = this->rival.acquire();
+    this->server.restart();
+    EXPECT_FALSE(held.extend());
+    EXPECT_EQ(held.release(), release_result::expired);
+}
+
+TYPED_TEST(Primitive, ReconnectsIfAnIdleConnectionWasClosed) {
+    this->lock.acquire().release();
+    this->proxy.reset_connections();
+    auto held = this->lock.try_acquire();
+    this->proxy.reset_connections();
+    EXPECT_TRUE(held.extend());
+    this->proxy.reset_connections();
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
+    basic::connection own{options_for(this->proxy.where(), 500ms)};
+    const auto drop_silently = [&] { this->proxy.black_hole(direction::to_server, this->proxy.connections_seen()); };
+    this->make_on(own).acquire().release();
+    drop_silently();
+    if (std::is_same_v<TypeParam, basic::naive_lock>) {  // Its SETNX could still arrive, and would never expire.
+        EXPECT_TRUE(error_of([&] { return this->make_on(own).try_acquire(); }).in_doubt());
+    }
+    auto held = this->make_on(own).try_acquire();
+    drop_silently();
+    EXPECT_TRUE(held.extend());
+    drop_silently();
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, BacksOffDuringALongWait) {
+    const auto held = this->make_on(this->redis, {1h}).acquire();
+    const auto waiter = this->make_on(this->proxied, {1h});
+    EXPECT_TRUE(waiter.try_acquire().empty());
+    this->proxy.forget_commands();
+    EXPECT_TRUE(waiter.try_acquire().empty());
+    const auto commands_per_attempt = this->proxy.commands().size();
+    EXPECT_TRUE(waiter.try_acquire_for(10s).empty());
+    const auto attempts = this->proxy.commands().size() / commands_per_attempt;
+    EXPECT_GE(attempts, 330U) << "a pause that doubles gives about 270";
+    EXPECT_LE(attempts, 500U);
+}
+
+TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
+    this->proxy.swallow_reply(this->grant());
+    EXPECT_TRUE(this->lock.try_acquire());
+    EXPECT_EQ(this->proxy.connections_seen(), 2U);
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Primitive, IsNotBusyBecauseOfItsOwnUnconfirmedRelease) {
+    auto held = this->lock.acquire();
+    auto rejecting_writes = disk_error(this->server);
+    held = {};
+    rejecting_writes.end();
+    EXPECT_FALSE(this->lock.try_acquire().empty());
+}
+
+TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
+    const auto context = plain_context(this->proxy.where());
+    basic::connection borrowed{basic::context_adapter{*context}};
+    this->proxy.swallow_reply(this->grant());
+    EXPECT_TRUE(error_of([&] { return this->make_on(borrowed).try_acquire(); }).in_doubt());
+    EXPECT_FALSE(this->is_free());
+    EXPECT_EQ(this->proxy.connections_seen(), 1U);
+}
+
+TYPED_TEST(Primitive, IsNotAcquiredWithoutPermissionToRelease) {
+    const acl_user user{this->server, "no-eval", {"~*", "+@all", "-eval"}};
+    basic::connection limited{{.port = this->server.port(), .user = "no-eval", .password = user.password()}};
+    EXPECT_TRUE(fails_with(errc::no_permission, this->quoted_key, [&] { return this->make_on(limited).acquire(); }));
+    EXPECT_THAT(this->raw.keys(), IsEmpty());
+}
+
+TYPED_TEST(Primitive, IsExtendedAndReleasedWhileTheServerIsOutOfMemory) {
+    auto held = this->lock.acquire();
+    const auto full = out_of_memory(this->server);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(fails_with(errc::out_of_memory, this->quoted_key, [&] { return this->lock.acquire(); }));
+}
+
+TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
+    for (const std::string bytes :
+         {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
+        const auto is_release = [](const seen_command& seen) {
+            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT")(seen);
+        };
+        const fake_server fake{
+            [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};
+        basic::connection confused{options_for(fake.where())};
+        EXPECT_TRUE(fails_with(errc::protocol, [&] { return this->make_on(confused).try_acquire(); })) << bytes;
+    }
+}
+
+template <class Lock>
+class Lease : public Primitive<Lock> {};
+using with_ttl = ::testing::Types<basic::timeout_lock, basic::px_lock, basic::clock_semaphore, basic::fair_semaphore,
+                                  basic::guarded_semaphore, basic::atomic_semaphore>;
+TYPED_TEST_SUITE(Lease, with_ttl);
+
+TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
+    const auto brief = this->make_on(this->redis, {.ttl = 1s, .margin = 500ms, .poll = 100ms});
+    auto held = brief.acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_FALSE(held);
+    EXPECT_FALSE(held.extend());
+    EXPECT_TRUE(brief.try_acquire().empty());
+    EXPECT_TRUE(brief.try_acquire_for(1s));
+}
+
+// The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
+TYPED_TEST(Lease, LeavesAMarginAndAnAllowanceForDrift) {
+    const auto expect_lease_of = [&](milliseconds expected, const basic::lock_options& options) {
+        const auto before = clock::now();
+        const auto held = this->make_on(this->redis, options).acquire();
+        EXPECT_GT(held.safe_until(), before + expected - 1s);
+        EXPECT_LT(held.safe_until(), clock::now() + expected);
+    };
+    expect_lease_of(1h - 3'600ms, {.ttl = 1h, .margin = 0ms});
+    expect_lease_of(54min - 3'600ms, {.ttl = 1h});
+}
+
+TYPED_TEST(Lease, IsNotRevivedByAnExpiredToken) {
+    const auto brief = this->make_on(this->redis, {1s});
+    for (const bool extends : {true, false}) {
+        const auto detached = brief.acquire().detach();
+        if (this->is_atomic_semaphore) this->redis.command({"PERSIST", brief.main_key()});  // As with a later permit.
+        std::this_thread::sleep_for(1'100ms);
+        EXPECT_FALSE(extends && brief.extend(detached));
+        EXPECT_EQ(brief.release(detached), release_result::expired);
+    }
+}
+
+TYPED_TEST(Lease, OutlastsItsTtlIfItIsExtended) {
+    const auto brief = this->make_on(this->redis, {1s});
+    auto held = brief.acquire();
+    for (int step = 0; step < 3; ++step) {
+        std::this_thread::sleep_for(500ms);
+        EXPECT_TRUE(held.extend());
+    }
+    EXPECT_TRUE(brief.try_acquire().empty());
+}
+
+TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
+    this->proxy.delay_replies(600ms);
+    const auto brief = this->make_on(this->proxied, {.ttl = 10s, .margin = 9'500ms});
+    EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return brief.try_acquire(); }));
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Lease, IsRequestedAgainIfConnectingHasUsedItUp) {
+    basic::connection slow{[&] {
+        std::this_thread::sleep_for(600ms);
+        return plain_context(this->proxy.where()).release();
+    }};
+    const auto brief = this->make_on(slow, {.ttl = 10s, .margin = 9'500ms});
+    brief.acquire().release();
+    this->proxy.reset_connections();
+    EXPECT_TRUE(brief.try_acquire());
+}
+
+TYPED_TEST(Lease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {
+    auto held = this->lock.acquire();
+    const fake_server old_master{always_error("READONLY You can't write against a read only replica.")};
+    const auto fail_over = [&] {
+        this->proxy.redirect(old_master.where());
+        this->proxy.reset_connections();
+        EXPECT_TRUE(this->proxied.pipeline({{"PING"}}).front().is_error());
+        this->proxy.redirect(this->server.tcp());
+    };
+    fail_over();
+    EXPECT_TRUE(held.extend());
+    fail_over();
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Lease, RejectsBadDurations) {
+    const std::vector<basic::lock_options> bad{
+        {0ms}, {1ms}, {milliseconds::max()}, {.margin = -1ms}, {.margin = 9'999ms}, {.margin = milliseconds::max()}};
+    for (const auto& options : bad)
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
+}
+
+using BasicGuard = Primitive<basic::px_lock>;
+
+TEST_F(BasicGuard, MovesItsLockAndReleasesTheOneItReplaces) {
+    auto first = lock.acquire();
+    auto second = std::move(first);
+    EXPECT_EQ(first.release(), release_result::not_held);
+    EXPECT_FALSE(is_free());
+    second = make_on(redis, {}, "other").acquire();
+    EXPECT_TRUE(is_free());
+    EXPECT_EQ(second.release(), release_result::released);
+}
+
+TEST_F(BasicGuard, ReportsAReleaseAfterItsLeaseEnded) {
+    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_EQ(held.release(), release_result::expired);
+    EXPECT_TRUE(is_free());
+}
+
+TEST_F(BasicGuard, DetachesNoTokenIfItIsFalse) {
+    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_EQ(held.detach(), "");
+    held = {};
+    EXPECT_TRUE(is_free()) << "the guard still releases its lock";
+}
+
+TEST_F(BasicGuard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
+    auto held = lock.acquire();
+    proxy.swallow_reply("EVAL");
+    EXPECT_EQ(held.release(), release_result::unknown);
+}
+
+TEST_F(BasicGuard, ReportsAnExpiredLeaseDespiteALostReply) {
+    auto held = make_on(proxied, {500ms}).acquire();
+    const auto next = rival.acquire();
+    proxy.swallow_reply("EVAL");
+    EXPECT_EQ(held.release(), release_result::taken);
+}
+
+TEST_F(BasicGuard, ReportsALostLockDespiteAClosedConnection) {
+    auto held = lock.acquire();
+    raw.del("lock:thing");
+    proxy.reset_connections();
+    EXPECT_EQ(held.release(), release_result::expired);
+}
+
+TEST_F(BasicGuard, ReportsTheOutcomeOfASecondRelease) {
+    for (const bool first_one_arrives : {false, true}) {
+        auto held = lock.acquire();
+        proxy.refuse_connections();
+        if (first_one_arrives) proxy.swallow_reply("EVAL");
+        else proxy.reset_connections();
+        EXPECT_EQ(held.release(), release_result::unknown);
+        proxy.accept_connections();
+        EXPECT_EQ(held.release(), first_one_arrives ? release_result::unknown : release_result::released);
+    }
+}
+
+TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
+    auto held = lock.acquire();
+    child_process child{[&] {
+        EXPECT_FALSE(held);
+        EXPECT_EQ(held.release(), release_result::not_held);
+        EXPECT_TRUE(lock.try_acquire().empty());
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    EXPECT_EQ(proxy.connections_seen(), 2U);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+#ifdef TRANCA_EXAMPLES
+using BasicExamples = basic_fixture;
+
+TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
+    for (const std::string name : {"/first_lock", "/borrowed_context"}) {
+        auto held = basic::px_lock{redis, "invoices"}.acquire();
+        auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
+        EXPECT_EQ(example.wait(50ms), std::nullopt);
+        held.release();
+        EXPECT_EQ(example.wait(generous_timeout), exited(0));
+        EXPECT_THAT(raw.keys(), IsEmpty());
+    }
+}
+
+TEST_F(BasicExamples, LimitEachAccountToFiveCalls) {
+    const temporary_directory directory;
+    const auto log = directory.path() / "output";
+    auto example =
+        process::start({TRANCA_EXAMPLES "/calls_per_account", std::to_string(server.port())}, {.output = log});
+    EXPECT_EQ(example.wait(generous_timeout), exited(0));
+    std::ifstream output{log};
+    std::map<std::string, int> lines;
+    for (std::string line; std::getline(output, line);)
+        ++lines[line];
+    EXPECT_EQ(lines, (decltype(lines){{"alice: 200 OK", 5}, {"alice: 429 Too Many Requests", 1}, {"bob: 200 OK", 2}}));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+#endif
+
+}  // namespace
+}  // namespace tranca::testing
