@@ -1,6 +1,6 @@
 # tranca: distributed locks and semaphores backed by Redis.
 #
-# The targets are tranca::basic and tranca::tranca, the client tier. As a subproject, tranca builds nothing else.
+# The targets are tranca::tranca and tranca::managed, the client tier. As a subproject, tranca builds nothing else.
 cmake_minimum_required(VERSION 3.22...3.25)
 
 project(
@@ -15,7 +15,7 @@ if(NOT tranca_version STREQUAL "${PROJECT_VERSION_MAJOR};${PROJECT_VERSION_MINOR
   message(FATAL_ERROR "include/tranca/version.hpp does not have the version ${PROJECT_VERSION}")
 endif()
 
-option(TRANCA_BUILD_CLIENT "Build the client tier (needs C++20 and fmt); the basic tier needs only hiredis" ON)
+option(TRANCA_BUILD_MANAGED "Build the client tier (needs C++20 and fmt); the basic tier needs only hiredis" ON)
 option(TRANCA_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_BUILD_FUZZ "Build the fuzz targets (needs clang)" OFF)
 option(TRANCA_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
@@ -44,26 +44,25 @@ list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 find_package(Hiredis 0.14.1 MODULE REQUIRED)
 find_package(Threads REQUIRED)
 
-add_library(tranca_basic INTERFACE)
-add_library(tranca::basic ALIAS tranca_basic)
-set_target_properties(tranca_basic PROPERTIES EXPORT_NAME basic)
-target_compile_features(tranca_basic INTERFACE cxx_std_17)
-target_link_libraries(tranca_basic INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
-tranca_include_directory(tranca_basic)
+add_library(tranca INTERFACE)
+add_library(tranca::tranca ALIAS tranca)
+target_compile_features(tranca INTERFACE cxx_std_17)
+target_link_libraries(tranca INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
+tranca_include_directory(tranca)
 
-if(TRANCA_BUILD_CLIENT)
+if(TRANCA_BUILD_MANAGED)
   if(NOT TARGET fmt::fmt) # A parent project may bring its own.
     find_package(fmt QUIET)
   endif()
   if(NOT TARGET fmt::fmt)
     message(FATAL_ERROR "The client tier of tranca needs fmt (Debian, Ubuntu: libfmt-dev). "
-                        "If you use only tranca::basic, set TRANCA_BUILD_CLIENT to OFF.")
+                        "If you use only tranca::tranca, set TRANCA_BUILD_MANAGED to OFF.")
   endif()
   include(cmake/tls.cmake)
   add_subdirectory(src/managed)
-  tranca_system_flags(tranca)
+  tranca_system_flags(tranca_managed)
 else()
-  message(STATUS "tranca: only the basic tier is built; the CLI needs TRANCA_BUILD_CLIENT")
+  message(STATUS "tranca: only the basic tier is built; the CLI needs TRANCA_BUILD_MANAGED")
   foreach(part TOOL FUZZ)
     set(TRANCA_BUILD_${part} OFF)
   endforeach()

@@ -35,13 +35,13 @@ add_library(
   support/workload.cpp)
 target_include_directories(tranca_bench_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(tranca_bench_support PUBLIC cxx_std_20)
-target_link_libraries(tranca_bench_support PUBLIC tranca::basic fmt::fmt benchmark::benchmark)
+target_link_libraries(tranca_bench_support PUBLIC tranca::tranca fmt::fmt benchmark::benchmark)
 tranca_system_flags(tranca_bench_support)
 tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
 
 # tranca_system_flags() enables std::stop_token only if the client tier is built.
-if(NOT TRANCA_BUILD_CLIENT AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+if(NOT TRANCA_BUILD_MANAGED AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   tranca_check_stop_token()
   if(NOT TRANCA_HAS_STOP_TOKEN)
     target_compile_options(tranca_bench_support PUBLIC -fexperimental-library)
@@ -57,13 +57,13 @@ tranca_warnings(tranca_bench_common)
 add_executable(tranca_bench_core)
 target_link_libraries(tranca_bench_core PRIVATE tranca_bench_common)
 
-if(NOT TRANCA_BUILD_CLIENT)
+if(NOT TRANCA_BUILD_MANAGED)
   return()
 endif()
 
 file(GLOB managed_suite CONFIGURE_DEPENDS managed/*.cpp)
 add_executable(tranca_bench ${managed_suite})
-target_link_libraries(tranca_bench PRIVATE tranca_bench_common tranca::tranca)
+target_link_libraries(tranca_bench PRIVATE tranca_bench_common tranca::managed)
 tranca_warnings(tranca_bench)
 
 include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")

@@ -18,7 +18,7 @@ function(tranca_check_stop_token)
 endfunction()
 
 set(TRANCA_SYSTEM_CFLAGS "")
-if((TRANCA_BUILD_CLIENT OR TRANCA_BUILD_TESTS) AND CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND NOT MSVC)
+if((TRANCA_BUILD_MANAGED OR TRANCA_BUILD_TESTS) AND CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND NOT MSVC)
   tranca_check_stop_token()
   if(NOT TRANCA_HAS_STOP_TOKEN)
     set(TRANCA_SYSTEM_CFLAGS -fexperimental-library)

@@ -12,13 +12,13 @@ function(tranca_add_example target source library)
 endfunction()
 
 foreach(example first_lock borrowed_context calls_per_account)
-  tranca_add_example(tranca_example_${example} ${example}.cpp tranca::basic)
+  tranca_add_example(tranca_example_${example} ${example}.cpp tranca::tranca)
 endforeach()
 
-if(TRANCA_BUILD_CLIENT)
+if(TRANCA_BUILD_MANAGED)
   add_subdirectory(managed)
   # This example ends with the managed locks, and uses Linux system calls directly.
   if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
-    tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::tranca)
+    tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::managed)
   endif()
 endif()

@@ -10,8 +10,8 @@
 using namespace std::chrono_literals;
 
 // Returns false if another process is writing the invoices, or if the lock was lost along the way.
-bool write_invoices(tranca::basic::connection& redis) {
-    auto held = tranca::basic::px_lock{redis, "invoices", {30s}}.try_acquire_for(5s);
+bool write_invoices(tranca::connection& redis) {
+    auto held = tranca::px_lock{redis, "invoices", {30s}}.try_acquire_for(5s);
     if (!held) return false;
     for (int invoice = 1; invoice <= 3; ++invoice) {
         std::cout << "writing invoice " << invoice << '\n';
@@ -27,7 +27,7 @@ int main(int argc, char** argv) try {
     redisSetTimeout(context.get(), {2, 0});  // Otherwise, a silent server blocks a request for as long as the lease.
     redisEnableKeepAlive(context.get());     // Otherwise, a NAT gateway may drop the connection while it is idle.
 
-    tranca::basic::connection redis{tranca::basic::context_adapter{context.get()}};
+    tranca::connection redis{tranca::context_adapter{context.get()}};
     return write_invoices(redis) ? 0 : 1;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

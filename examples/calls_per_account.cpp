@@ -20,9 +20,9 @@ using namespace std::chrono_literals;
 namespace {
 
 // Streams a response for five seconds, which is longer than the TTL. The guard renews the permit in the meantime.
-std::string handle_call(tranca::basic::connection& redis, const std::string& account) {
-    const tranca::basic::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
-    const tranca::basic::renewing_guard permit{calls.try_acquire()};  // Released at the end of the scope.
+std::string handle_call(tranca::connection& redis, const std::string& account) {
+    const tranca::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
+    const tranca::renewing_guard permit{calls.try_acquire()};  // Released at the end of the scope.
     if (permit.empty()) return "429 Too Many Requests";
 
     for (int chunk = 0; chunk < 10; ++chunk) {
@@ -32,7 +32,7 @@ std::string handle_call(tranca::basic::connection& redis, const std::string& acc
     return "200 OK";
 }
 
-void run_worker(tranca::basic::connection& redis, const std::string& account) {
+void run_worker(tranca::connection& redis, const std::string& account) {
     const auto status = handle_call(redis, account);
     std::cout << account + ": " + status + '\n' << std::flush;
 }
@@ -40,10 +40,10 @@ void run_worker(tranca::basic::connection& redis, const std::string& account) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::basic::connection_options options;
+    tranca::connection_options options;
     options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
-    options.command_timeout = 500ms;           // Leaves a renewal time for a retry.
-    tranca::basic::connection redis{options};  // All threads share it.
+    options.command_timeout = 500ms;    // Leaves a renewal time for a retry.
+    tranca::connection redis{options};  // All threads share it.
 
     std::vector<std::future<void>> workers;
     for (const char* const account : {"alice", "alice", "alice", "alice", "alice", "alice", "bob", "bob"})

@@ -24,7 +24,7 @@
 #include <tranca/tranca.hpp>
 
 using namespace std::chrono_literals;
-using namespace tranca::basic;
+using namespace tranca;
 using std::chrono::system_clock;
 
 namespace {
@@ -36,7 +36,7 @@ void stop_here() { ::kill(::getpid(), SIGSTOP); }
 
 // Stops this process after it has sent its next write, before it reads the reply. Redis holds that write back until
 // the process has stopped.
-void stop_after_next_write(tranca::client& redis) {
+void stop_after_next_write(tranca::managed::client& redis) {
     redis.command("CLIENT", "PAUSE", 600'000, "WRITE");
     std::thread{[&redis] {
         while (std::string{redis.command("INFO", "clients").text()}.find("blocked_clients:1") == std::string::npos)
@@ -47,7 +47,7 @@ void stop_after_next_write(tranca::client& redis) {
 
 // Returns a clock that stops this process after a fair_semaphore has incremented its counter, but before it has read
 // its rank.
-wall_clock stop_before_ranking(tranca::client& redis) {
+wall_clock stop_before_ranking(tranca::managed::client& redis) {
     return [&redis] {
         const bool has_number = redis.command("EXISTS", "demo:counter").integer() == 1;
         const bool is_ranked = redis.command("EXISTS", "demo").integer() == 1;
@@ -59,7 +59,7 @@ wall_clock stop_before_ranking(tranca::client& redis) {
 // Client A. The constructor returns when `work` has stopped the process.
 class stopped_process {
 public:
-    stopped_process(tranca::client& redis, const std::function<bool()>& work) : pid_(::fork()) {
+    stopped_process(tranca::managed::client& redis, const std::function<bool()>& work) : pid_(::fork()) {
         if (pid_ == 0) run(work);
         if (pid_ < 0 || !WIFSTOPPED(wait())) throw std::runtime_error{"client A did not stop"};
         redis.command("CLIENT", "UNPAUSE");
@@ -94,7 +94,7 @@ private:
 };
 
 // Scenario 1.
-std::string crash_while_holding(tranca::client& redis, const acquirable& a, const acquirable& b) {
+std::string crash_while_holding(tranca::managed::client& redis, const acquirable& a, const acquirable& b) {
     const auto work = [&] {
         const auto held = a.acquire();
         stop_here();
@@ -105,7 +105,7 @@ std::string crash_while_holding(tranca::client& redis, const acquirable& a, cons
     return b.try_acquire().empty() ? "FAILS the lock is still taken" : "ok    B gets the lock";
 }
 
-void crash_after_first_write(tranca::client& redis, const acquirable& a) {
+void crash_after_first_write(tranca::managed::client& redis, const acquirable& a) {
     const auto work = [&] {
         a.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
         stop_after_next_write(redis);
@@ -115,7 +115,7 @@ void crash_after_first_write(tranca::client& redis, const acquirable& a) {
 }
 
 // Scenario 2.
-std::string crash_after_first_command(tranca::client& redis, const acquirable& a) {
+std::string crash_after_first_command(tranca::managed::client& redis, const acquirable& a) {
     crash_after_first_write(redis, a);
     const auto ttl = redis.command("PTTL", "lock:demo").integer();
     if (ttl == -2) throw std::runtime_error{"client A did not get the lock"};
@@ -124,12 +124,12 @@ std::string crash_after_first_command(tranca::client& redis, const acquirable& a
 
 // A basic lock has no fencing token, so all its holders look the same to the resource.
 std::uint64_t fencing_token(const guard&) { return 1; }
-std::uint64_t fencing_token(const tranca::guard& held) { return held.fence().value(); }
+std::uint64_t fencing_token(const tranca::managed::guard& held) { return held.fence().value(); }
 
 // Scenarios 3 and 7.
-std::string pause_before_writing(tranca::client& redis, const auto& a, const auto& b) {
+std::string pause_before_writing(tranca::managed::client& redis, const auto& a, const auto& b) {
     const auto write = [&](const auto& held, const char* value) {
-        return tranca::fenced_write(redis, "ledger", fencing_token(held), value);
+        return tranca::managed::fenced_write(redis, "ledger", fencing_token(held), value);
     };
     const auto work = [&] {
         const auto held = a.acquire();
@@ -145,7 +145,7 @@ std::string pause_before_writing(tranca::client& redis, const auto& a, const aut
 }
 
 // Scenario 3, for a value in the same Redis as the lock.
-std::string pause_before_committing(tranca::client& redis, const px_lock& a, const px_lock& b) {
+std::string pause_before_committing(tranca::managed::client& redis, const px_lock& a, const px_lock& b) {
     const auto work = [&] {
         auto held = a.acquire();
         stop_here();
@@ -177,7 +177,7 @@ std::string slow_clock(connection& redis) {
 }
 
 // Scenario 5. `enter_a` stops the process in the middle of its acquire.
-std::string pause_while_entering(tranca::client& redis, const auto& enter_a, const auto& b) {
+std::string pause_while_entering(tranca::managed::client& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
     const auto held = b.try_acquire();
     const bool a_got_in = process.resume();
@@ -185,7 +185,7 @@ std::string pause_while_entering(tranca::client& redis, const auto& enter_a, con
 }
 
 // Scenario 6.
-std::string crash_while_entering(tranca::client& redis, const acquirable& permits) {
+std::string crash_while_entering(tranca::managed::client& redis, const acquirable& permits) {
     crash_after_first_write(redis, permits);
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
 }
@@ -193,8 +193,8 @@ std::string crash_while_entering(tranca::client& redis, const acquirable& permit
 }  // namespace
 
 int main() try {
-    const tranca::testing::temporary_redis server;
-    tranca::client redis{server.url() + "?command_timeout=60s"};
+    const tranca::managed::testing::temporary_redis server;
+    tranca::managed::client redis{server.url() + "?command_timeout=60s"};
     connection basic{{.unix_socket = redis.where().path, .command_timeout = 60s}};
     const auto show = [&](const char* name, const std::string& result) {
         std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
@@ -216,8 +216,9 @@ int main() try {
     std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
     show("px_lock", pause_before_writing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
-    show("tranca::mutex", pause_before_writing(redis, tranca::mutex{redis, "demo", {.lease = {.ttl = short_ttl}}},
-                                               tranca::mutex{redis, "demo", {.lease = {.ttl = long_ttl}}}));
+    show("tranca::managed::mutex",
+         pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.lease = {.ttl = short_ttl}}},
+                              tranca::managed::mutex{redis, "demo", {.lease = {.ttl = long_ttl}}}));
 
     std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", slow_clock<clock_semaphore>(basic));
@@ -243,10 +244,10 @@ int main() try {
     std::cout << "7. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{basic, "demo", 1, {ttl}}; };
     const auto numbered = [&](tranca::timespan ttl) {
-        return tranca::semaphore{redis, "demo", 1, {.lease = {.ttl = ttl}, .numbered = true}};
+        return tranca::managed::semaphore{redis, "demo", 1, {.lease = {.ttl = ttl}, .numbered = true}};
     };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
-    show("tranca::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
+    show("tranca::managed::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -62,7 +62,7 @@ function(tranca_test_code target)
     # tranca/tranca.hpp is left out, so that editing it does not recompile gmock.
     target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
   else()
-    target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt)
+    target_link_libraries(${target} PRIVATE tranca::managed fmt::fmt)
     target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
   endif()
   target_link_libraries(${target} PRIVATE tranca_test_support)
@@ -146,12 +146,12 @@ if(TRANCA_EXTENDED_TESTS)
   tranca_add_test_directories(redis_plus_plus)
 endif()
 
-if(TRANCA_BUILD_CLIENT)
+if(TRANCA_BUILD_MANAGED)
   tranca_add_test_directories(checks managed)
 endif()
 
 # These directories test the core and the managed locks together.
-if(TRANCA_BUILD_CLIENT AND TRANCA_EXTENDED_TESTS)
+if(TRANCA_BUILD_MANAGED AND TRANCA_EXTENDED_TESTS)
   tranca_add_test_directories(docs portability verify)
   if(TRANCA_BUILD_EXAMPLES)
     tranca_add_test_directories(examples)

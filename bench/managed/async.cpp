@@ -9,9 +9,9 @@
 
 #include <tranca/managed/async.hpp>
 
+#include "managed/with_managed.hpp"
 #include "support/meter.hpp"
 #include "support/suite.hpp"
-#include "managed/with_managed.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -25,7 +25,7 @@ void require_success(bool has_succeeded) {
 
 class pipelined_baseline {
 public:
-    pipelined_baseline(const basic::connection_options& server, const std::string& prefix)
+    pipelined_baseline(const tranca::connection_options& server, const std::string& prefix)
         : redis_(server), prefix_("lock:" + prefix) {}
 
     void run(std::int64_t cycles) {
@@ -66,7 +66,7 @@ private:
 
 class async_cycles {
 public:
-    async_cycles(const basic::connection_options& server, const std::string& prefix) : redis_(endpoint_of(server)) {
+    async_cycles(const tranca::connection_options& server, const std::string& prefix) : redis_(endpoint_of(server)) {
         const mutex_options options{.lease = {.ttl = std::chrono::seconds{120}}};
         for (std::size_t name = 0; name < locks_in_flight; ++name)
             locks_.emplace_back(redis_, prefix + std::to_string(name), options);

@@ -15,10 +15,10 @@
 #include <tranca/managed/async.hpp>
 #include <tranca/managed/shared_mutex.hpp>
 
+#include "managed/with_managed.hpp"
 #include "support/meter.hpp"
 #include "support/suite.hpp"
 #include "support/system.hpp"
-#include "managed/with_managed.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -47,7 +47,7 @@ double median(std::vector<double> values) {
 // A client that holds a lock and has waiters for it.
 class backlog {
 public:
-    backlog(const basic::connection_options& server, factory make_lock, const std::string& name)
+    backlog(const tranca::connection_options& server, factory make_lock, const std::string& name)
         : redis_(endpoint_of(server)), lock_(make_lock(redis_, name)), held_(lock_.acquire()) {
         add_waiters(1);  // Subscribes and starts the client's threads before anything is measured.
         hand_over();

@@ -22,8 +22,12 @@
 
 namespace tranca::bench {
 
+using namespace managed;
+using managed::acquirable;
+using managed::guard;
+
 /// Converts the address, credentials and timeouts of a single server for the client tier.
-inline endpoint endpoint_of(const basic::connection_options& server) {
+inline endpoint endpoint_of(const tranca::connection_options& server) {
     return {.kind = server.unix_socket.empty() ? endpoint::transport::tcp : endpoint::transport::unix_socket,
             .host = server.host,
             .port = static_cast<std::uint16_t>(server.port),

@@ -77,8 +77,8 @@ struct remote_stopwatch final : stopwatch {
     }
 };
 
-basic::connection_options read_server() {
-    basic::connection_options where;
+connection_options read_server() {
+    connection_options where;
     where.host = read_line();
     where.port = std::stoi(read_line());
     where.database = std::stoi(read_line());
@@ -87,7 +87,7 @@ basic::connection_options read_server() {
     return where;
 }
 
-trial parse_request(const std::string& line, const basic::connection_options& server) {
+trial parse_request(const std::string& line, const connection_options& server) {
     trial run{.spec = {}, .servers = {server}, .name_prefix = {}};
     std::string kind;
     int section_us = 0;

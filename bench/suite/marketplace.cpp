@@ -84,7 +84,7 @@ void report_trades(benchmark::State& state, meter& timer, const std::list<partic
 
 void run_market(benchmark::State& state, const market_keys& keys, protection mode, int sellers, int buyers) {
     const auto& servers = servers_of(deployment::single);
-    basic::connection auditor{servers.front()};
+    connection auditor{servers.front()};
     meter timer{state, servers, getpid()};
     std::list<participant> participants;
     for (int i = 0; i < sellers + buyers; ++i)

@@ -159,9 +159,9 @@ private:
 };
 
 template <class Primitive>
-Primitive make_basic(basic::connection& redis, const std::string& name, const client_settings& settings) {
-    if constexpr (std::is_same_v<Primitive, basic::naive_lock>) return {redis, name};
-    else if constexpr (std::is_constructible_v<Primitive, basic::connection&, std::string>)
+Primitive make_basic(connection& redis, const std::string& name, const client_settings& settings) {
+    if constexpr (std::is_same_v<Primitive, naive_lock>) return {redis, name};
+    else if constexpr (std::is_constructible_v<Primitive, connection&, std::string>)
         return {redis, name, {.ttl = settings.lease}};
     else return {redis, name, settings.limit, {.ttl = settings.lease}};
 }
@@ -169,7 +169,7 @@ Primitive make_basic(basic::connection& redis, const std::string& name, const cl
 template <class Primitive, class Baseline>
 bool add_stage(const std::string& title) {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
-        const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+        const auto redis = std::make_shared<connection>(settings.servers.front());
         return [=](const std::string& name) {
             return std::make_unique<tranca_lock<Primitive>>(make_basic<Primitive>(*redis, name, settings));
         };
@@ -178,17 +178,16 @@ bool add_stage(const std::string& title) {
                {raw_hiredis<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
 }
 
-const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &&
-                    add_stage<basic::timeout_lock, timeout_baseline>("timeout_lock") &&
-                    add_stage<basic::px_lock, set_nx_lock>("px_lock") &&
-                    add_stage<basic::clock_semaphore, clock_baseline>("clock_semaphore") &&
-                    add_stage<basic::fair_semaphore, fair_baseline>("fair_semaphore") &&
-                    add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
-                    add_stage<basic::atomic_semaphore, atomic_baseline>("atomic_semaphore");
+const bool stages =
+    add_stage<naive_lock, naive_baseline>("naive_lock") && add_stage<timeout_lock, timeout_baseline>("timeout_lock") &&
+    add_stage<px_lock, set_nx_lock>("px_lock") && add_stage<clock_semaphore, clock_baseline>("clock_semaphore") &&
+    add_stage<fair_semaphore, fair_baseline>("fair_semaphore") &&
+    add_stage<guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
+    add_stage<atomic_semaphore, atomic_baseline>("atomic_semaphore");
 
 // A connection opens another context only when all are busy, so one warm-up cycle per thread could leave some to be
 // opened during the measurement. These threads keep sending until the slowest has completed several round trips.
-void open_contexts(basic::connection& redis, int count) {
+void open_contexts(connection& redis, int count) {
     constexpr int round_trips = 5;
     std::atomic<int> unfinished{count};
     std::vector<std::jthread> threads;
@@ -203,7 +202,7 @@ void open_contexts(basic::connection& redis, int count) {
 }
 
 lock_factory make_shared_connection(const client_settings& settings) {
-    const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+    const auto redis = std::make_shared<connection>(settings.servers.front());
     open_contexts(*redis, settings.threads);
     return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
 }

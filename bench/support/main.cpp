@@ -36,7 +36,7 @@ void raise_descriptor_limit() {
 
 void describe_server() {
     const auto& where = servers_of(deployment::single).front();
-    const auto info = basic::connection{where}.command({"INFO", "server"});
+    const auto info = connection{where}.command({"INFO", "server"});
     const auto version = info_field(info.text(), "redis_version");
     const auto valkey = info_field(info.text(), "valkey_version");
     benchmark::AddCustomContext("server",

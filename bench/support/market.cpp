@@ -35,26 +35,26 @@ return redis.call('ZRANGE', KEYS[1], rank, rank)[1]
 std::string item_name(const std::string& creator, std::int64_t serial) { return fmt::format("{}-{}", creator, serial); }
 std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
 std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
-std::int64_t number_in(const basic::reply& text) { return std::stoll(text.text()); }
+std::int64_t number_in(const reply& text) { return std::stoll(text.text()); }
 
 void require(bool invariant, const std::string& violation) {
     if (!invariant) throw std::runtime_error("invariant violated: " + violation);
 }
 
-void audit_money(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_money(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::int64_t surplus = 0;
     for (const auto& record : ledgers)
         surplus += number_in(redis.command({"HGET", keys.account(record.user), "funds"})) - trader::opening_funds;
     require(surplus == 0, fmt::format("the sum of all funds has changed by {}", surplus));
 }
 
-void audit_items(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_items(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::unordered_set<std::string> missing;
     for (const auto& record : ledgers)
         for (std::int64_t serial = 0; serial < record.created; ++serial)
             missing.insert(item_name(record.user, serial));
 
-    const auto mark_found = [&missing](const basic::reply& members) {
+    const auto mark_found = [&missing](const reply& members) {
         for (std::size_t i = 0; i < members.size(); ++i) {
             const auto item = item_of(members[i].text());
             require(missing.erase(item) == 1, item + " is in two places, or was never created");
@@ -72,10 +72,10 @@ void audit_items(basic::connection& redis, const market_keys& keys, const std::v
 
 }  // namespace
 
-trader::trader(const basic::connection_options& where, market_keys keys, protection mode, const std::string& user)
+trader::trader(const connection_options& where, market_keys keys, protection mode, const std::string& user)
     : keys_(std::move(keys)), mode_(mode), record_{user} {
     if (mode == protection::watch || mode == protection::script) raw_ = std::make_unique<raw_connection>(where);
-    else redis_ = std::make_unique<basic::connection>(where);
+    else redis_ = std::make_unique<connection>(where);
     list_script_ = call({"SCRIPT", "LOAD", list_in_one_script}).text();
     purchase_script_ = call({"SCRIPT", "LOAD", purchase_in_one_script}).text();
     has_zrandmember_ = !call({"COMMAND", "INFO", "ZRANDMEMBER"})[0].is_nil();
@@ -99,7 +99,7 @@ bool trader::try_listing(const std::string& item, const std::string& price) {
     if (mode_ == protection::script)
         return call({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price}).integer() == 1;
 
-    basic::guard held;
+    guard held;
     if (mode_ == protection::watch) call({"WATCH", inventory});
     const auto replies = begin_trade(held, offer, {{"SISMEMBER", inventory, item}});
     if (replies[0].integer() == 0) return false;
@@ -132,7 +132,7 @@ trader::purchase trader::try_purchase(const std::string& offer) {
         return bought.integer() == 1 ? purchase::done : purchase::gone;
     }
 
-    basic::guard held;
+    guard held;
     if (mode_ == protection::watch) call({"WATCH", market, buyer});
     const auto replies = begin_trade(held, offer, {{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
     const auto& price = replies[0];
@@ -148,22 +148,22 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     return is_done ? purchase::done : purchase::retry;
 }
 
-basic::reply trader::call(const raw_connection::command& command) {
+reply trader::call(const raw_connection::command& command) {
     return raw_ ? raw_->call(command) : redis_->command(command);
 }
 
-std::vector<basic::reply> trader::pipeline(const std::vector<raw_connection::command>& commands) {
+std::vector<reply> trader::pipeline(const std::vector<raw_connection::command>& commands) {
     if (redis_) return redis_->pipeline(commands);
     for (const auto& command : commands)
         raw_->send(command);
-    std::vector<basic::reply> replies;
+    std::vector<reply> replies;
     while (replies.size() < commands.size())
         replies.push_back(raw_->receive());
     return replies;
 }
 
 // Writes atomically in one round trip, and returns false if a watched key has changed.
-bool trader::try_write(basic::guard& held, const std::vector<raw_connection::command>& commands) {
+bool trader::try_write(guard& held, const std::vector<raw_connection::command>& commands) {
     if (mode_ == protection::watch) {
         raw_->send({"MULTI"});
         for (const auto& command : commands)
@@ -176,29 +176,29 @@ bool trader::try_write(basic::guard& held, const std::vector<raw_connection::com
 }
 
 // Stores the lock for an offer in `held` if the mode uses one, and returns the replies to `reads`.
-std::vector<basic::reply> trader::begin_trade(basic::guard& held, const std::string& offer,
-                                              const std::vector<raw_connection::command>& reads) {
+std::vector<reply> trader::begin_trade(guard& held, const std::string& offer,
+                                       const std::vector<raw_connection::command>& reads) {
     if (!redis_) return pipeline(reads);
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
     // The book polls every millisecond, without backoff.
-    const basic::px_lock lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}};
+    const px_lock lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}};
     if (mode_ != protection::item_read) {
         held = lock.acquire();
         return pipeline(reads);
     }
     held = lock.reading(reads).acquire();
-    std::vector<basic::reply> replies;
+    std::vector<reply> replies;
     while (replies.size() < reads.size())
         replies.push_back(held.replies()[replies.size()]);
     return replies;
 }
 
-void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     audit_money(redis, keys, ledgers);
     audit_items(redis, keys, ledgers);
 }
 
-void remove_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void remove_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     for (const auto& record : ledgers)
         redis.command({"DEL", keys.account(record.user), keys.inventory(record.user)});
     redis.command({"DEL", keys.market()});

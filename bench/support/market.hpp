@@ -21,8 +21,8 @@ namespace tranca::bench {
 /// The concurrency control that keeps trades from interfering with each other.
 enum class protection {
     watch,        ///< WATCH and MULTI, with a retry after each conflict (table 6.1 of the book).
-    market_lock,  ///< One basic::px_lock for the whole market (table 6.2).
-    item_lock,    ///< One basic::px_lock per item (table 6.3).
+    market_lock,  ///< One px_lock for the whole market (table 6.2).
+    item_lock,    ///< One px_lock per item (table 6.3).
     item_commit,  ///< Like item_lock, but writes and releases with guard::commit() (not in those tables).
     item_read,    ///< Like item_commit, but reads in the acquire with px_lock::reading() (not in those tables).
     script,       ///< One Lua script per trade (not in those tables).
@@ -47,14 +47,14 @@ struct ledger {
 
 /// One user of the market, with its own connection. Not thread-safe.
 ///
-/// The modes without a lock use raw hiredis, and the others send everything through the basic::connection of their
+/// The modes without a lock use raw hiredis, and the others send everything through the connection of their
 /// locks, as an application would. Both pipeline the same commands.
 class trader {
 public:
     static constexpr std::int64_t opening_funds = 1'000'000'000'000;
 
     /// Connects to the server and gives the user its opening funds.
-    trader(const basic::connection_options& where, market_keys keys, protection mode, const std::string& user);
+    trader(const connection_options& where, market_keys keys, protection mode, const std::string& user);
 
     /// Puts the next item of the inventory on the market, after creating more items if all have been listed.
     void list_item();
@@ -70,17 +70,17 @@ public:
     [[nodiscard]] const ledger& record() const { return record_; }
 
 private:
-    std::vector<basic::reply> begin_trade(basic::guard& held, const std::string& offer,
-                                          const std::vector<raw_connection::command>& reads);
-    basic::reply call(const raw_connection::command& command);
-    std::vector<basic::reply> pipeline(const std::vector<raw_connection::command>& commands);
-    bool try_write(basic::guard& held, const std::vector<raw_connection::command>& commands);
+    std::vector<reply> begin_trade(guard& held, const std::string& offer,
+                                   const std::vector<raw_connection::command>& reads);
+    reply call(const raw_connection::command& command);
+    std::vector<reply> pipeline(const std::vector<raw_connection::command>& commands);
+    bool try_write(guard& held, const std::vector<raw_connection::command>& commands);
     bool try_listing(const std::string& item, const std::string& price);
     purchase try_purchase(const std::string& offer);
 
     // Exactly one of the two connections is set.
     std::unique_ptr<raw_connection> raw_;
-    std::unique_ptr<basic::connection> redis_;
+    std::unique_ptr<connection> redis_;
     market_keys keys_;
     protection mode_;
     ledger record_;
@@ -90,8 +90,8 @@ private:
 };
 
 /// Throws std::runtime_error unless the total funds are unchanged and every item is in exactly one place.
-void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
+void audit_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
 
-void remove_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
+void remove_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
 
 }  // namespace tranca::bench

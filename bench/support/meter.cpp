@@ -6,7 +6,7 @@
 
 namespace tranca::bench {
 
-meter::meter(benchmark::State& state, const std::vector<basic::connection_options>& servers, pid_t client)
+meter::meter(benchmark::State& state, const std::vector<connection_options>& servers, pid_t client)
     : state_(state), outage_watchdog_(servers), servers_(connect_to_all(servers)), client_clock_(cpu_clock_of(client)) {
     created_ = take_snapshot();
 }

@@ -16,7 +16,7 @@ namespace tranca::bench {
 class meter final : public stopwatch {
 public:
     /// Starts counting new connections. `client` is the process whose CPU time is measured.
-    meter(benchmark::State& state, const std::vector<basic::connection_options>& servers, pid_t client);
+    meter(benchmark::State& state, const std::vector<connection_options>& servers, pid_t client);
     ~meter() override;
 
     /// Starts the timer. All iterations of the benchmark must run between start() and stop().
@@ -51,7 +51,7 @@ private:
 
     benchmark::State& state_;
     outage_watchdog outage_watchdog_;  // Connects before the first snapshot, so its connections are not reported.
-    std::deque<basic::connection> servers_;
+    std::deque<connection> servers_;
     clockid_t client_clock_;
     bool is_running_ = false;
     snapshot created_;

@@ -9,7 +9,7 @@
 
 namespace tranca::bench {
 
-raw_connection::raw_connection(const basic::connection_options& where)
+raw_connection::raw_connection(const connection_options& where)
     : address_(where.unix_socket.empty() ? fmt::format("{}:{}", where.host, where.port) : where.unix_socket),
       context_(where.unix_socket.empty() ? redisConnect(where.host.c_str(), where.port)
                                          : redisConnectUnix(where.unix_socket.c_str()),
@@ -36,16 +36,16 @@ void raw_connection::flush() {
         if (redisBufferWrite(context_.get(), &done) != REDIS_OK) throw_failure();
 }
 
-basic::reply raw_connection::receive() {
+reply raw_connection::receive() {
     void* raw = nullptr;
     if (redisGetReply(context_.get(), &raw) != REDIS_OK) throw_failure();
     --outstanding_;
-    basic::reply result{static_cast<redisReply*>(raw)};
+    reply result{static_cast<redisReply*>(raw)};
     if (result.is_error()) throw std::runtime_error(fmt::format("{}: {}", address_, result.text()));
     return result;
 }
 
-basic::reply raw_connection::call(const command& arguments) {
+reply raw_connection::call(const command& arguments) {
     send(arguments);
     while (outstanding_ > 1)
         receive();

@@ -1,6 +1,6 @@
 #pragma once
 
-// Raw hiredis for the baselines, without the timeouts and SIGPIPE protection of basic::connection.
+// Raw hiredis for the baselines, without the timeouts and SIGPIPE protection of connection.
 //
 //     raw_connection redis{where};
 //     redis.send({"SET", "a", "1"});                  // pipelined with the next command
@@ -25,7 +25,7 @@ public:
     using command = std::vector<std::string_view>;
 
     /// Connects, authenticates and selects the database.
-    explicit raw_connection(const basic::connection_options& where);
+    explicit raw_connection(const connection_options& where);
 
     /// Appends a command to the output buffer.
     void send(const command& arguments);
@@ -34,10 +34,10 @@ public:
     void flush();
 
     /// Waits for the next reply and returns it.
-    basic::reply receive();
+    tranca::reply receive();
 
     /// Sends a command, reads all outstanding replies, and returns the last one. Takes one round trip.
-    basic::reply call(const command& arguments);
+    tranca::reply call(const command& arguments);
 
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);

@@ -119,7 +119,7 @@ private:
 
 }  // namespace
 
-relay::relay(const basic::connection_options& server) : where_(server) {
+relay::relay(const connection_options& server) : where_(server) {
     const bool is_unix = !server.unix_socket.empty();
     process_.write_line(is_unix ? server.unix_socket : server.host);
     process_.write_line(std::to_string(is_unix ? 0 : server.port));

@@ -19,14 +19,14 @@ inline std::string program_path;
 class relay {
 public:
     /// Starts a relay to `server`, and throws std::runtime_error on failure.
-    explicit relay(const basic::connection_options& server);
+    explicit relay(const connection_options& server);
 
     /// Returns the options that reach the server through the relay.
-    [[nodiscard]] const basic::connection_options& where() const { return where_; }
+    [[nodiscard]] const connection_options& where() const { return where_; }
 
 private:
     child_process process_{{program_path, std::string{relay_option}}};
-    basic::connection_options where_;
+    connection_options where_;
 };
 
 /// The entry point of the relay process.

@@ -27,7 +27,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t hash_slots = 16'384;
 
 // Raises the timeouts so that requests do not fail on a busy machine.
-basic::connection_options with_long_timeouts(basic::connection_options where) {
+connection_options with_long_timeouts(connection_options where) {
     where.connect_timeout = where.command_timeout = 60s;
     return where;
 }
@@ -53,7 +53,7 @@ public:
         std::filesystem::remove_all(directory_, ignored);
     }
 
-    [[nodiscard]] const basic::connection_options& where() const { return where_; }
+    [[nodiscard]] const connection_options& where() const { return where_; }
     [[nodiscard]] pid_t pid() const { return process_->pid(); }
 
 private:
@@ -71,7 +71,7 @@ private:
     }
 
     std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
-    basic::connection_options where_ = with_long_timeouts({});
+    connection_options where_ = with_long_timeouts({});
     std::optional<child_process> process_;
     std::string last_log_line_ = "is it installed?";
 };
@@ -81,24 +81,24 @@ std::list<temporary_server>& temporary_servers() {
     return running;
 }
 
-std::vector<basic::connection_options> start_servers(std::size_t count, bool in_cluster) {
-    std::vector<basic::connection_options> servers;
+std::vector<connection_options> start_servers(std::size_t count, bool in_cluster) {
+    std::vector<connection_options> servers;
     while (servers.size() < count)
         servers.push_back(temporary_servers().emplace_back(in_cluster).where());
     return servers;
 }
 
-std::vector<basic::connection_options> single_server() {
+std::vector<connection_options> single_server() {
     const char* url = std::getenv("REDIS_URL");
     if (url == nullptr || *url == '\0') return start_servers(1, false);
     try {
-        return {with_long_timeouts(basic::connection_options::parse(url))};
+        return {with_long_timeouts(connection_options::parse(url))};
     } catch (const error& failure) {
         throw std::runtime_error(fmt::format("REDIS_URL must name one server without TLS: {}", failure.what()));
     }
 }
 
-void await_cluster(basic::connection& node) {
+void await_cluster(connection& node) {
     const auto deadline = clock::now() + 120s;
     while (node.command({"CLUSTER", "INFO"}).text().find("cluster_state:ok") == std::string_view::npos) {
         if (clock::now() > deadline) throw std::runtime_error("timed out waiting for the temporary Cluster to form");
@@ -106,7 +106,7 @@ void await_cluster(basic::connection& node) {
     }
 }
 
-std::vector<basic::connection_options> start_cluster(std::size_t size) {
+std::vector<connection_options> start_cluster(std::size_t size) {
     const auto servers = start_servers(size, true);
     auto nodes = connect_to_all(servers);
     std::vector<std::vector<std::string>> commands(size, {"CLUSTER", "ADDSLOTS"});
@@ -123,7 +123,7 @@ std::vector<basic::connection_options> start_cluster(std::size_t size) {
 }
 
 // A healthy server may also close an idle connection, so only a failed reconnect counts as an outage.
-void reconnect_if_closed(raw_connection& idle, const basic::connection_options& server) try {
+void reconnect_if_closed(raw_connection& idle, const connection_options& server) try {
     if (idle.is_closed()) idle = raw_connection{server};
 } catch (const std::exception& failure) {
     abort_suite(fmt::format("a server is unreachable: {}", failure.what()));
@@ -131,7 +131,7 @@ void reconnect_if_closed(raw_connection& idle, const basic::connection_options& 
 
 }  // namespace
 
-const std::vector<basic::connection_options>& servers_of(deployment kind) {
+const std::vector<connection_options>& servers_of(deployment kind) {
     if (kind == deployment::masters) {
         static const auto masters = start_servers(5, false);
         return masters;
@@ -151,8 +151,8 @@ const std::vector<basic::connection_options>& servers_of(deployment kind) {
     return relayed;
 }
 
-std::deque<basic::connection> connect_to_all(const std::vector<basic::connection_options>& servers) {
-    std::deque<basic::connection> connections;
+std::deque<connection> connect_to_all(const std::vector<connection_options>& servers) {
+    std::deque<connection> connections;
     for (const auto& server : servers)
         connections.emplace_back(server).connect();
     return connections;
@@ -166,7 +166,7 @@ std::string info_field(std::string_view info, std::string_view name) {
     return std::string(value.substr(0, value.find('\r')));
 }
 
-std::optional<pid_t> process_of(const basic::connection_options& server) {
+std::optional<pid_t> process_of(const connection_options& server) {
     for (const auto& running : temporary_servers())
         if (running.where().host == server.host && running.where().port == server.port) return running.pid();
     return std::nullopt;
@@ -180,7 +180,7 @@ const std::string& key_prefix() {
 }
 
 void remove_own_keys() {
-    basic::connection redis{servers_of(deployment::single).front()};
+    connection redis{servers_of(deployment::single).front()};
     std::string cursor = "0";
     do {
         const auto page = redis.command({"SCAN", cursor, "MATCH", "*" + key_prefix() + "*", "COUNT", "1000"});
@@ -195,7 +195,7 @@ void abort_suite(std::string_view reason) {
     std::_Exit(1);
 }
 
-outage_watchdog::outage_watchdog(const std::vector<basic::connection_options>& servers) {
+outage_watchdog::outage_watchdog(const std::vector<connection_options>& servers) {
     std::vector<raw_connection> idle(servers.begin(), servers.end());
     thread_ = std::jthread{[servers, idle = std::move(idle)](const std::stop_token& stop) mutable {
         std::mutex mutex;

@@ -29,15 +29,15 @@ enum class deployment {
 };
 
 /// Returns the servers of a deployment. Throws std::runtime_error if one fails to start or REDIS_URL is unsupported.
-[[nodiscard]] const std::vector<basic::connection_options>& servers_of(deployment kind);
+[[nodiscard]] const std::vector<connection_options>& servers_of(deployment kind);
 
-[[nodiscard]] std::deque<basic::connection> connect_to_all(const std::vector<basic::connection_options>& servers);
+[[nodiscard]] std::deque<connection> connect_to_all(const std::vector<connection_options>& servers);
 
 /// Returns the value of a field in an INFO reply, or an empty string if the field is missing.
 [[nodiscard]] std::string info_field(std::string_view info, std::string_view name);
 
 /// Returns the process ID of a temporary server, or std::nullopt for any other server.
-[[nodiscard]] std::optional<pid_t> process_of(const basic::connection_options& server);
+[[nodiscard]] std::optional<pid_t> process_of(const connection_options& server);
 
 /// Returns the index of the server that owns a hash slot in a Cluster with `nodes` masters.
 [[nodiscard]] std::size_t cluster_node_of(std::size_t slot, std::size_t nodes);
@@ -55,7 +55,7 @@ void remove_own_keys();
 /// requests, which would distort the counters, and therefore cannot detect a server that hangs.
 class outage_watchdog {
 public:
-    explicit outage_watchdog(const std::vector<basic::connection_options>& servers);
+    explicit outage_watchdog(const std::vector<connection_options>& servers);
 
 private:
     std::jthread thread_;

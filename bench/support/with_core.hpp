@@ -28,11 +28,11 @@ private:
     decltype(primitive_.acquire()) held_;
 };
 
-/// A basic::px_lock that can also update data, which it does with reading() and commit().
-class committing_px_lock final : public tranca_lock<basic::px_lock> {
+/// A px_lock that can also update data, which it does with reading() and commit().
+class committing_px_lock final : public tranca_lock<px_lock> {
 public:
-    committing_px_lock(basic::connection& redis, const std::string& name, const client_settings& settings)
-        : tranca_lock(basic::px_lock{redis, name, {.ttl = settings.lease}}) {}
+    committing_px_lock(connection& redis, const std::string& name, const client_settings& settings)
+        : tranca_lock(px_lock{redis, name, {.ttl = settings.lease}}) {}
 
     bool increment(const std::string& key) override {
         auto held = primitive_.reading({{"GET", key}}).acquire();
@@ -45,10 +45,10 @@ public:
     }
 };
 
-/// Returns basic::px_lock with its default pauses and one connection per thread.
+/// Returns px_lock with its default pauses and one connection per thread.
 inline library tranca_px_lock() {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
-        const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+        const auto redis = std::make_shared<connection>(settings.servers.front());
         return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
     };
     return {.name = "tranca_px_lock", .make_client = make_client, .thread_safe = false};

@@ -41,7 +41,7 @@ struct workload {
 /// One run of a workload.
 struct trial {
     workload spec;  ///< The workload, with its number of operations filled in.
-    std::vector<basic::connection_options> servers;
+    std::vector<connection_options> servers;
     std::string name_prefix;  ///< A prefix for lock names that is unique to this run.
 
     /// Returns the key that pattern::updates increments. The suite creates it and checks its final value.

@@ -1,7 +1,7 @@
 set_property(DIRECTORY PROPERTY LABELS bench)
 
 tranca_add_tests(bench_invariants_test invariants_test.cpp REAL_TIME)
-target_link_libraries(bench_invariants_test PRIVATE tranca_bench_support tranca::tranca)
+target_link_libraries(bench_invariants_test PRIVATE tranca_bench_support tranca::managed)
 
 tranca_add_check(bench_program "${CMAKE_CURRENT_SOURCE_DIR}/program_test.py" "$<TARGET_FILE:tranca_bench>")
 set_tests_properties(bench_program PROPERTIES RUN_SERIAL ON)

@@ -36,7 +36,7 @@ class Workload : public ::testing::Test {
 protected:
     outcome run(const workload& spec, const library& subject) {
         no_stopwatch timer;
-        return run_workload({spec, {basic::connection_options::parse(server_.url())}, "test:"}, subject, timer);
+        return run_workload({spec, {tranca::connection_options::parse(server_.url())}, "test:"}, subject, timer);
     }
 
     // Retries because the scheduler may happen to run the threads sequentially, in which case nothing overlaps.
@@ -86,9 +86,9 @@ protected:
     }
 
     testing::temporary_redis server_;
-    basic::connection_options where_ =
-        basic::connection_options::parse(server_.url() + "?command_timeout=30s&connect_timeout=30s");
-    basic::connection redis_{where_};
+    tranca::connection_options where_ =
+        tranca::connection_options::parse(server_.url() + "?command_timeout=30s&connect_timeout=30s");
+    tranca::connection redis_{where_};
     market_keys keys_{"test:"};
     trader seller_{where_, keys_, protection::watch, "seller"};
     trader buyer_{where_, keys_, protection::item_lock, "buyer"};

@@ -52,7 +52,7 @@ class Tranca(ConanFile):
         toolchain = CMakeToolchain(self)
         for part in "TESTS", "EXAMPLES", "BENCH", "TOOL":
             toolchain.cache_variables[f"TRANCA_BUILD_{part}"] = False
-        toolchain.cache_variables["TRANCA_BUILD_CLIENT"] = self._has_client_tier
+        toolchain.cache_variables["TRANCA_BUILD_MANAGED"] = self._has_client_tier
         toolchain.generate()
 
     def build(self):

@@ -15,6 +15,6 @@ if(WIN32)
 endif()
 
 foreach(example IN LISTS examples)
-  tranca_add_example(tranca_example_managed_${example} ${example}.cpp tranca::tranca)
+  tranca_add_example(tranca_example_managed_${example} ${example}.cpp tranca::managed)
 endforeach()
 add_subdirectory(cxx17_application)

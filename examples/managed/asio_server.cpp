@@ -13,8 +13,8 @@
 
 #include <asio.hpp>
 
-#include <tranca/managed/asio.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/managed/asio.hpp>
 
 using namespace std::chrono_literals;
 using asio::awaitable;
@@ -33,24 +33,25 @@ awaitable<void> pause(std::chrono::microseconds time) {
 }
 
 // Reads one item name per line, and replies "sold" or "busy".
-awaitable<void> serve(tcp::socket socket, const tranca::client& redis) {
+awaitable<void> serve(tcp::socket socket, const tranca::managed::client& redis) {
     std::string input;
     for (;;) {
         const auto size = co_await asio::async_read_until(socket, asio::dynamic_buffer(input), '\n', use_awaitable);
-        const tranca::mutex item{redis, "example:item:" + input.substr(0, size - 1)};
+        const tranca::managed::mutex item{redis, "example:item:" + input.substr(0, size - 1)};
         input.erase(0, size);
-        const bool done = co_await tranca::async_with(item, 5s, [](tranca::async::guard&) -> awaitable<void> {
-            max_concurrent = std::max(max_concurrent, ++concurrent);
-            co_await pause(200us);  // Simulates the sale. Meanwhile the thread serves other connections.
-            --concurrent;
-            ++sold;
-        });
+        const bool done =
+            co_await tranca::managed::async_with(item, 5s, [](tranca::managed::async::guard&) -> awaitable<void> {
+                max_concurrent = std::max(max_concurrent, ++concurrent);
+                co_await pause(200us);  // Simulates the sale. Meanwhile the thread serves other connections.
+                --concurrent;
+                ++sold;
+            });
         const std::string reply = done ? "sold\n" : "busy\n";
         co_await asio::async_write(socket, asio::buffer(reply), use_awaitable);
     }
 }
 
-awaitable<void> accept(tcp::acceptor& acceptor, const tranca::client& redis) {
+awaitable<void> accept(tcp::acceptor& acceptor, const tranca::managed::client& redis) {
     for (;;)
         asio::co_spawn(acceptor.get_executor(), serve(co_await acceptor.async_accept(use_awaitable), redis),
                        asio::detached);
@@ -70,7 +71,7 @@ awaitable<void> buy(tcp::endpoint server, int times) {
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     redis.command("PING");  // Fails early if Redis is unreachable.
 
     asio::io_context loop{1};

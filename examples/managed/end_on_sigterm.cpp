@@ -24,8 +24,8 @@ std::atomic<int> started{0};
 std::atomic<int> finished{0};
 
 // Repeatedly acquires the lock and does one unit of work, until a stop is requested.
-void run_worker(const tranca::mutex& lock, const std::stop_token& stop) {
-    tranca::guard held;
+void run_worker(const tranca::managed::mutex& lock, const std::stop_token& stop) {
+    tranca::managed::guard held;
     for (;;) {
         held.release();                         // Otherwise the next line would wait for this thread's own lock.
         held = lock.try_acquire_for(1h, stop);  // Returns an empty guard after a stop request.
@@ -46,8 +46,8 @@ int main(int argc, char** argv) try {
     pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
-    const tranca::mutex lock{redis, "example:press"};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    const tranca::managed::mutex lock{redis, "example:press"};
 
     redis.command("PING");  // Fails early if Redis is unreachable.
 

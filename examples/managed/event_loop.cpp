@@ -22,29 +22,29 @@ namespace {
 
 struct call {
     tranca::clock::time_point end_time;
-    tranca::async::guard permit;
+    tranca::managed::async::guard permit;
 };
 
 }  // namespace
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
-    const tranca::semaphore calls{redis, "example:calls", 5};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    const tranca::managed::semaphore calls{redis, "example:calls", 5};
     redis.command("PING");  // Fails early if Redis is unreachable.
 
-    tranca::async::event_queue events;
+    tranca::managed::async::event_queue events;
     std::vector<call> running;
     std::size_t max_concurrent = 0;
     int remaining = 20;
     for (int i = 0; i < remaining; ++i)
-        tranca::async::acquire(calls, 5s, events.executor(),
-                               [&](std::exception_ptr failure, tranca::async::guard held) {
-                                   if (failure) std::rethrow_exception(failure);
-                                   if (!held) throw std::runtime_error{"no permit within 5 seconds"};
-                                   running.push_back({tranca::clock::now() + 2ms, std::move(held)});
-                                   max_concurrent = std::max(max_concurrent, running.size());
-                               });
+        tranca::managed::async::acquire(calls, 5s, events.executor(),
+                                        [&](std::exception_ptr failure, tranca::managed::async::guard held) {
+                                            if (failure) std::rethrow_exception(failure);
+                                            if (!held) throw std::runtime_error{"no permit within 5 seconds"};
+                                            running.push_back({tranca::clock::now() + 2ms, std::move(held)});
+                                            max_concurrent = std::max(max_concurrent, running.size());
+                                        });
 
     while (remaining > 0) {
         pollfd watched{.fd = events.descriptor(), .events = POLLIN, .revents = 0};

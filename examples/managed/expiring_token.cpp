@@ -30,7 +30,7 @@ public:
         }
     }
 
-    tranca::credentials next_token() {
+    tranca::managed::credentials next_token() {
         const auto token = "token-" + std::to_string(++count_);
         admin_.command("ACL", "SETUSER", "example", "reset", "on", ">" + token, "~lock:*", "+@all");
         return {.user = "example", .password = token, .expires_at = std::chrono::system_clock::now() + 1s};
@@ -40,7 +40,7 @@ public:
     void close_connections() { admin_.command("CLIENT", "KILL", "USER", "example"); }
 
 private:
-    tranca::client admin_;
+    tranca::managed::client admin_;
     int count_ = 0;
 };
 
@@ -51,9 +51,9 @@ int main(int argc, char** argv) try {
     const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
     const auto tokens = std::make_shared<token_service>(url);
 
-    const tranca::client redis{url, {.credentials = [tokens] { return tokens->next_token(); }}};
+    const tranca::managed::client redis{url, {.credentials = [tokens] { return tokens->next_token(); }}};
 
-    const tranca::mutex backup{redis, "example:backup"};
+    const tranca::managed::mutex backup{redis, "example:backup"};
     auto held = backup.acquire();
     std::this_thread::sleep_for(1500ms);  // Lets the first access token expire.
     tokens->close_connections();

@@ -18,11 +18,11 @@ using namespace std::chrono_literals;
 namespace {
 
 // Adds to the total. Returns false if a newer holder of the lock has already read or written it.
-bool add(const tranca::client& redis, std::uint64_t fencing_token, int amount) {
-    const auto found = tranca::fenced_read(redis, "example:ledger", fencing_token);
+bool add(const tranca::managed::client& redis, std::uint64_t fencing_token, int amount) {
+    const auto found = tranca::managed::fenced_read(redis, "example:ledger", fencing_token);
     if (found.refused) return false;
     const int total = std::stoi(found.value.value_or("0")) + amount;
-    return tranca::fenced_write(redis, "example:ledger", fencing_token, std::to_string(total));
+    return tranca::managed::fenced_write(redis, "example:ledger", fencing_token, std::to_string(total));
 }
 
 }  // namespace
@@ -30,14 +30,14 @@ bool add(const tranca::client& redis, std::uint64_t fencing_token, int amount) {
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
-    tranca::client client_a{url};
-    tranca::client client_b{url};
+    tranca::managed::client client_a{url};
+    tranca::managed::client client_b{url};
     client_a.command("DEL", "example:ledger");
 
     // Disable renewal to simulate a paused process. By default, the lease is renewed every third of its TTL.
-    const tranca::mutex lock_a{
+    const tranca::managed::mutex lock_a{
         client_a, "example:ledger", {.lease = {.ttl = 200ms, .renew_every = 0ms}, .label = "sleeper"}};
-    const tranca::mutex lock_b{client_b, "example:ledger", {.label = "successor"}};
+    const tranca::managed::mutex lock_b{client_b, "example:ledger", {.label = "successor"}};
 
     auto sleeper = lock_a.acquire();
     std::cout << "held by " << lock_a.inspect().label() << '\n';

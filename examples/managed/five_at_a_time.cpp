@@ -15,7 +15,8 @@
 namespace {
 
 // Starts a call if enough lines are free, without waiting. The call lasts as long as its guard stays in `running`.
-void start_call(const tranca::semaphore& lines, const std::string& caller, std::vector<tranca::guard>& running) {
+void start_call(const tranca::managed::semaphore& lines, const std::string& caller,
+                std::vector<tranca::managed::guard>& running) {
     auto held = lines.try_acquire();
     std::cout << caller << (held ? ": connected on line" : ": busy");
     if (held) {
@@ -30,11 +31,11 @@ void start_call(const tranca::semaphore& lines, const std::string& caller, std::
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
-    const tranca::semaphore calls{redis, "example:calls:acme", 5, {.numbered = true}};
-    const tranca::semaphore conferences = calls.weighted(3);
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    const tranca::managed::semaphore calls{redis, "example:calls:acme", 5, {.numbered = true}};
+    const tranca::managed::semaphore conferences = calls.weighted(3);
 
-    std::vector<tranca::guard> running;
+    std::vector<tranca::managed::guard> running;
     for (int call = 1; call <= 3; ++call)
         start_call(calls, "call " + std::to_string(call), running);
     start_call(conferences, "conference", running);  // Fails, because only two lines are free.

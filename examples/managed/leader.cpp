@@ -17,9 +17,9 @@ using namespace std::chrono_literals;
 namespace {
 
 // Every machine calls this with its own address. The winner leads until it is stopped or loses its lock.
-void run_candidate(const tranca::client& redis, const std::string& address, const std::stop_token& stop) try {
-    const tranca::elector planner{redis, "example:planner", address, {.ttl = 5s}};
-    planner.run(stop, [&](const tranca::term& term, const std::stop_token& term_ended) {
+void run_candidate(const tranca::managed::client& redis, const std::string& address, const std::stop_token& stop) try {
+    const tranca::managed::elector planner{redis, "example:planner", address, {.ttl = 5s}};
+    planner.run(stop, [&](const tranca::managed::term& term, const std::stop_token& term_ended) {
         std::cout << term.address << " is the leader\n";
         while (!term_ended.stop_requested())
             std::this_thread::sleep_for(1ms);  // Real work would use term.number as its fencing token.
@@ -29,7 +29,7 @@ void run_candidate(const tranca::client& redis, const std::string& address, cons
 }
 
 // Waits until the candidate with this address leads.
-void wait_for(const tranca::elector& planner, const std::string& address) {
+void wait_for(const tranca::managed::elector& planner, const std::string& address) {
     for (auto leader = planner.leader(); !leader || leader->address != address; leader = planner.leader())
         std::this_thread::sleep_for(1ms);
 }
@@ -38,8 +38,8 @@ void wait_for(const tranca::elector& planner, const std::string& address) {
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
-    const tranca::elector planner{redis, "example:planner", ""};
+    const tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    const tranca::managed::elector planner{redis, "example:planner", ""};
     static_cast<void>(planner.leader());  // Fails early if Redis is unreachable.
 
     // Two threads stand in for two machines.

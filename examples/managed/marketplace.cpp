@@ -25,30 +25,31 @@ std::string inventory_key(const std::string& user) { return "{example}:inventory
 std::string user_key(const std::string& user) { return "{example}:user:" + user; }
 
 // Each offer has its own lock, so that trades in different items do not contend.
-tranca::mutex offer_lock(const tranca::client& redis, const std::string& offer) {
+tranca::managed::mutex offer_lock(const tranca::managed::client& redis, const std::string& offer) {
     return {redis, market + ":" + offer};
 }
 
-int to_int(const tranca::reply& value) { return value.is_nil() ? -1 : std::stoi(std::string{value.text()}); }
+int to_int(const tranca::managed::reply& value) { return value.is_nil() ? -1 : std::stoi(std::string{value.text()}); }
 
-bool list_item(tranca::client& redis, const std::string& item, const std::string& seller, int price) {
+bool list_item(tranca::managed::client& redis, const std::string& item, const std::string& seller, int price) {
     const std::string offer = item + "." + seller;
-    return tranca::with(offer_lock(redis, offer), [&](tranca::guard& held) {
+    return tranca::managed::with(offer_lock(redis, offer), [&](tranca::managed::guard& held) {
         if (redis.command("SISMEMBER", inventory_key(seller), item).integer() == 0) return false;
-        tranca::request commands{"ZADD", market, price, offer};
+        tranca::managed::request commands{"ZADD", market, price, offer};
         held.commit(commands.add("SREM", inventory_key(seller), item));
         return true;
     });
 }
 
-bool buy_item(tranca::client& redis, const std::string& buyer, const std::string& item, const std::string& seller) {
+bool buy_item(tranca::managed::client& redis, const std::string& buyer, const std::string& item,
+              const std::string& seller) {
     const std::string offer = item + "." + seller;
     auto held = offer_lock(redis, offer).try_acquire_for(10s);
     if (!held) return false;
 
     const int price = to_int(redis.command("ZSCORE", market, offer));
     if (price < 0 || price > to_int(redis.command("HGET", user_key(buyer), "funds"))) return false;
-    tranca::request commands{"HINCRBY", user_key(seller), "funds", price};
+    tranca::managed::request commands{"HINCRBY", user_key(seller), "funds", price};
     commands.add("HINCRBY", user_key(buyer), "funds", -price);
     commands.add("SADD", inventory_key(buyer), item).add("ZREM", market, offer);
     held.commit(commands);
@@ -59,7 +60,7 @@ bool buy_item(tranca::client& redis, const std::string& buyer, const std::string
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     redis.command("SADD", inventory_key("frank"), "lamp");
     redis.command("HSET", user_key("frank"), "funds", 43);
     redis.command("HSET", user_key("bill"), "funds", 125);

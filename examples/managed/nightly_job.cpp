@@ -19,8 +19,8 @@ using namespace std::chrono_literals;
 namespace {
 
 // Every machine calls this at 02:00 by its own clock. Returns whether this machine ran the job.
-bool run_nightly_job(const tranca::client& redis) {
-    const tranca::mutex tonight{redis, "example:nightly"};
+bool run_nightly_job(const tranca::managed::client& redis) {
+    const tranca::managed::mutex tonight{redis, "example:nightly"};
     auto held = tonight.try_acquire();
     if (!held) return false;  // Another machine is running the job, or has just finished it.
 
@@ -34,7 +34,7 @@ bool run_nightly_job(const tranca::client& redis) {
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    const tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
 
     const bool first = run_nightly_job(redis);
     std::this_thread::sleep_for(500ms);  // Simulates a second machine whose clock is behind.
@@ -43,7 +43,7 @@ int main(int argc, char** argv) try {
     std::cout << "second machine: " << (second ? "ran it" : "skipped it") << '\n';
 
     // Clean up, so that the example can be run again immediately.
-    tranca::mutex{redis, "example:nightly"}.force_release();
+    tranca::managed::mutex{redis, "example:nightly"}.force_release();
     return first && !second ? EXIT_SUCCESS : EXIT_FAILURE;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 namespace {
 
 // Returns the cached price, and refreshes it first if it is missing.
-std::string price(tranca::client& redis, const tranca::shared_mutex& prices) {
+std::string price(tranca::managed::client& redis, const tranca::managed::shared_mutex& prices) {
     for (;;) {
         auto held = prices.shared().acquire();
         const auto cached = redis.command("GET", "example:price");
@@ -26,7 +26,7 @@ std::string price(tranca::client& redis, const tranca::shared_mutex& prices) {
 
         // No other writer can get in before a successful upgrade, so the price is then still missing. Only one reader
         // can wait for an upgrade, because two would deadlock. The others release their read locks and start over.
-        if (prices.try_upgrade_for(held, 5s) != tranca::upgrade_result::upgraded) continue;
+        if (prices.try_upgrade_for(held, 5s) != tranca::managed::upgrade_result::upgraded) continue;
         redis.command("SET", "example:price", "12.50");
         redis.command("INCR", "example:refreshes");
     }
@@ -36,8 +36,8 @@ void run_readers(const std::string& url, int count) {
     std::vector<std::jthread> readers;
     for (int i = 0; i < count; ++i)
         readers.emplace_back([&url] {
-            tranca::client redis{url};
-            if (price(redis, tranca::shared_mutex{redis, "example:prices"}) != "12.50") std::abort();
+            tranca::managed::client redis{url};
+            if (price(redis, tranca::managed::shared_mutex{redis, "example:prices"}) != "12.50") std::abort();
         });
 }
 
@@ -46,13 +46,13 @@ void run_readers(const std::string& url, int count) {
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
-    tranca::client redis{url};
+    tranca::managed::client redis{url};
     redis.command("DEL", "example:price", "example:refreshes");
 
     run_readers(url, 5);
     std::cout << "five readers, refreshed " << redis.command("GET", "example:refreshes").text() << " time\n";
 
-    const tranca::shared_mutex prices{redis, "example:prices"};
+    const tranca::managed::shared_mutex prices{redis, "example:prices"};
     auto writer = prices.acquire();
     std::cout << "read lock while a writer holds it: " << (prices.shared().try_acquire().empty() ? "busy" : "acquired")
               << '\n';
@@ -60,7 +60,7 @@ int main(int argc, char** argv) try {
     const auto reader = prices.shared().acquire();
     std::cout << "readers share a fencing token: " << (writer.fence() == reader.fence() ? "yes" : "no") << '\n';
 
-    tranca::lockable list{prices};
+    tranca::managed::lockable list{prices};
     const std::shared_lock reading{list};
     list.require();
     std::cout << "readers now: " << prices.inspect().holders.size() << '\n';

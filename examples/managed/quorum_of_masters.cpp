@@ -15,7 +15,7 @@
 #include <tranca/managed.hpp>
 
 int main(int argc, char** argv) try {
-    std::vector<tranca::client> masters;
+    std::vector<tranca::managed::client> masters;
     for (int i = 1; i < argc; ++i)
         masters.emplace_back(argv[i]);
     if (masters.empty()) {
@@ -23,11 +23,11 @@ int main(int argc, char** argv) try {
         masters.emplace_back(custom_url != nullptr ? custom_url : "redis://localhost:6379");
     }
 
-    const tranca::quorum_mutex report{std::span<const tranca::client>{masters}, "example:report"};
+    const tranca::managed::quorum_mutex report{std::span<const tranca::managed::client>{masters}, "example:report"};
     const auto held = report.acquire();
     std::cout << "held on a majority: " << (report.inspect().held() ? "yes" : "no") << '\n';
 
-    const tranca::quorum_mutex competitor{std::span<const tranca::client>{masters}, "example:report"};
+    const tranca::managed::quorum_mutex competitor{std::span<const tranca::managed::client>{masters}, "example:report"};
     std::cout << "competing acquire: " << (competitor.try_acquire().empty() ? "busy" : "held") << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {

@@ -1,4 +1,4 @@
-// Uses two distributed locks with std::scoped_lock, through the tranca::lockable adapter.
+// Uses two distributed locks with std::scoped_lock, through the tranca::managed::lockable adapter.
 //
 //     std_scoped_lock [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
@@ -18,7 +18,8 @@ using namespace std::chrono_literals;
 namespace {
 
 // Sells one item. Throws lease_lost, without selling anything, if either lease expired during the work.
-void sell(tranca::client& redis, tranca::lockable& stock, tranca::lockable& checkout, std::chrono::milliseconds work) {
+void sell(tranca::managed::client& redis, tranca::managed::lockable& stock, tranca::managed::lockable& checkout,
+          std::chrono::milliseconds work) {
     const std::scoped_lock both{stock, checkout};
     std::this_thread::sleep_for(work);
 
@@ -31,11 +32,11 @@ void sell(tranca::client& redis, tranca::lockable& stock, tranca::lockable& chec
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     // Disable renewal, so that the second sale outlasts its lease. By default, work may take longer than the TTL.
-    const tranca::mutex_options options{.lease = {.ttl = 1s, .renew_every = 0ms}};
-    tranca::lockable stock{tranca::mutex{redis, "example:stock", options}};
-    tranca::lockable checkout{tranca::mutex{redis, "example:checkout", options}};
+    const tranca::managed::mutex_options options{.lease = {.ttl = 1s, .renew_every = 0ms}};
+    tranca::managed::lockable stock{tranca::managed::mutex{redis, "example:stock", options}};
+    tranca::managed::lockable checkout{tranca::managed::mutex{redis, "example:checkout", options}};
     redis.command("SET", "example:stock", 2);
 
     sell(redis, stock, checkout, 1ms);

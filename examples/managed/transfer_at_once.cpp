@@ -17,13 +17,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-int funds(tranca::client& redis, const std::string& account) {
+int funds(tranca::managed::client& redis, const std::string& account) {
     return std::stoi(std::string{redis.command("GET", account).text()});
 }
 
 // Returns false if the funds are insufficient, or if the locks stay busy for five seconds.
-bool transfer(tranca::client& redis, const std::string& from, const std::string& to, int amount) {
-    const tranca::multi_mutex accounts{redis, {from, to}};
+bool transfer(tranca::managed::client& redis, const std::string& from, const std::string& to, int amount) {
+    const tranca::managed::multi_mutex accounts{redis, {from, to}};
     const auto held = accounts.try_acquire_for(5s);
     if (!held || funds(redis, from) < amount) return false;
     // Check again right before the write, because the lease may have been lost during the read.
@@ -36,7 +36,7 @@ bool transfer(tranca::client& redis, const std::string& from, const std::string&
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const std::string ana = "example:account:ana", rui = "example:account:rui", eva = "example:account:eva";
     redis.command("MSET", ana, 100, rui, 100, eva, 100);
 

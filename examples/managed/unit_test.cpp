@@ -5,15 +5,15 @@
 #include <functional>
 #include <iostream>
 
-#include <tranca/managed/testing.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/managed/testing.hpp>
 
 namespace {
 
 enum class result { written, busy, unfinished, unavailable };
 
 // The code under test takes an acquirable, so it accepts a real lock or semaphore as well as the fake.
-result write_invoices(const tranca::acquirable& lock, int count, const std::function<void(int)>& write) try {
+result write_invoices(const tranca::managed::acquirable& lock, int count, const std::function<void(int)>& write) try {
     const auto held = lock.try_acquire();
     if (!held) return result::busy;
     for (int i = 0; i < count; ++i) {
@@ -28,8 +28,8 @@ result write_invoices(const tranca::acquirable& lock, int count, const std::func
 void expect(const char* what, bool passed) { std::cout << what << ": " << (passed ? "passed" : "FAILED") << '\n'; }
 
 void test_write_invoices() {
-    using state = tranca::testing::fake_lock::state;
-    const tranca::testing::fake_lock lock;
+    using state = tranca::managed::testing::fake_lock::state;
+    const tranca::managed::testing::fake_lock lock;
     const auto write = [](int) {};
     expect("free", write_invoices(lock, 3, write) == result::written);
     expect("lease lost", write_invoices(lock, 3, [&](int) { lock.expire(); }) == result::unfinished);

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 namespace {
 
 // Simulates work that checks for lock loss. Returns false if the lock was lost before the work finished.
-bool work(const tranca::guard& held, std::chrono::milliseconds length) {
+bool work(const tranca::managed::guard& held, std::chrono::milliseconds length) {
     const std::stop_token lost = held.lost();
     const auto end = tranca::clock::now() + length;
     while (tranca::clock::now() < end && !lost.stop_requested())
@@ -29,9 +29,9 @@ bool work(const tranca::guard& held, std::chrono::milliseconds length) {
 
 int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::counters metrics;
-    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379", {.on_event = metrics}};
-    const tranca::mutex report{redis, "example:report", {.lease = {.ttl = 1s}}};
+    const tranca::managed::counters metrics;
+    tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379", {.on_event = metrics}};
+    const tranca::managed::mutex report{redis, "example:report", {.lease = {.ttl = 1s}}};
 
     {
         const auto held = report.acquire();
@@ -44,7 +44,7 @@ int main(int argc, char** argv) try {
         std::cout << "work after a forced release: " << (work(held, 10s) ? "done" : "lost") << '\n';
     }
 
-    using kind = tranca::event::kind;
+    using kind = tranca::managed::event::kind;
     std::cout << "acquired " << metrics.count(kind::acquired) << ", lost " << metrics.count(kind::lease_lost) << '\n';
     std::cout << "renewed: " << (metrics.count(kind::renewed) >= 2 ? "several times" : "too rarely") << '\n';
     return EXIT_SUCCESS;

@@ -25,8 +25,6 @@ struct never_stop {
 
 }  // namespace detail
 
-namespace basic {
-
 /// The base class of all basic primitives. Each of them implements its algorithm in try_claim(), and this class adds
 /// waiting, error handling and the guard.
 ///
@@ -234,6 +232,5 @@ private:
     detail::poll_schedule polling_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -10,7 +10,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Lets a connection use the application's own context, pool or client. To create one, include the header of
 /// context_adapter, pool_adapter(), function_adapter() or redis_plus_plus_adapter() from `tranca/adapters`.
@@ -32,6 +31,5 @@ private:
     std::shared_ptr<detail::session> session_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

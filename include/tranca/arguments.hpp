@@ -18,9 +18,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-
-class key;
-
 namespace detail {
 
 /// One word of a command. Constructors with two parameters are left out on purpose, because they would take the literals
@@ -36,10 +33,9 @@ struct argument : std::string {
     }
 
     // For other string classes, such as std::pmr::string.
-    template <class String,
-              std::enable_if_t<std::is_class_v<String> && std::is_convertible_v<const String&, std::string_view> &&
-                                   !std::is_same_v<String, key>,
-                               short> = 0>
+    template <
+        class String,
+        std::enable_if_t<std::is_class_v<String> && std::is_convertible_v<const String&, std::string_view>, short> = 0>
     argument(const String& text) : argument(std::string_view{text}) {}
 
     // A bool or char could be meant as a number or as text, so neither is accepted.
@@ -47,9 +43,6 @@ struct argument : std::string {
                                                   !std::is_same_v<Integer, char>,
                                               int> = 0>
     argument(Integer number) : std::string(std::to_string(number)) {}
-
-    template <class Key, std::enable_if_t<std::is_same_v<Key, key>, long> = 0>
-    argument(const Key& name) : argument(name.bytes()) {}
 };
 
 template <class Iterator, class Element>
@@ -63,7 +56,7 @@ using if_range_of = if_iterator_over<decltype(std::begin(std::declval<const Rang
 /// One Redis command, as a vector of binary-safe strings that begins with its name. It owns copies of them, so it may
 /// outlive the expressions that it was built from.
 ///
-/// An element can be given as a string, an integer or a tranca::key.
+/// An element can be given as a string or an integer.
 class arguments : public std::vector<detail::argument> {
 public:
     /// Creates an empty command, to be filled with push_back().
@@ -87,7 +80,7 @@ public:
 /// @code
 /// tranca::command_list writes;
 /// for (const std::string item : {"desk", "lamp"}) writes.push_back({"INCRBY", "sold:" + item, 5});
-/// tranca::basic::px_lock{connection, "stock"}.acquire().commit(writes);
+/// tranca::px_lock{connection, "stock"}.acquire().commit(writes);
 /// @endcode
 class command_list : public std::vector<arguments> {
 public:

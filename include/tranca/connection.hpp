@@ -24,13 +24,11 @@ namespace detail {
 class holder_store;
 }
 
-namespace basic {
-
 /// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context, pool
 /// or client through an adapter.
 ///
 /// @code
-/// tranca::basic::connection server{host, port};
+/// tranca::connection server{host, port};
 /// server.command({"SET", "greeting", "hello"});
 /// @endcode
 ///
@@ -161,6 +159,5 @@ private:
     detail::recovery_state failures_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -66,7 +66,7 @@ enum class effect {
 /// @code
 /// #include <iostream>
 ///
-/// const tranca::mutex invoices{redis, "invoices"};
+/// const tranca::managed::mutex invoices{redis, "invoices"};
 /// try {
 ///     if (auto held = invoices.try_acquire()) do_work();
 /// } catch (const tranca::error& failure) {

@@ -20,12 +20,10 @@ namespace detail {
 class guard_renewer;
 }
 
-namespace basic {
-
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
 ///
 /// @code
-/// const tranca::basic::px_lock invoices{connection, "invoices"};
+/// const tranca::px_lock invoices{connection, "invoices"};
 /// if (auto held = invoices.try_acquire()) {
 ///     for (int batch = 0; batch < 10 && held.extend(); ++batch) do_work(batch);
 /// }
@@ -131,7 +129,7 @@ public:
     /// Runs commands as transaction() does, and releases the lock if all of them succeed.
     ///
     /// @code
-    /// const tranca::basic::px_lock stock{connection, "stock"};
+    /// const tranca::px_lock stock{connection, "stock"};
     /// auto held = stock.acquire();
     /// if (connection.command({"SISMEMBER", "stock", "lamp"}).integer() == 1)
     ///     held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
@@ -177,7 +175,7 @@ public:
     /// Gives up the guard without releasing the lock, for code that passes a token around instead.
     ///
     /// @code
-    /// const tranca::basic::px_lock invoices{connection, "invoices"};
+    /// const tranca::px_lock invoices{connection, "invoices"};
     /// const std::string token = invoices.try_acquire().detach();
     /// if (!token.empty()) do_work();
     /// invoices.release(token);
@@ -264,6 +262,5 @@ private:
     lease lease_{};
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

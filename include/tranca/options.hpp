@@ -4,7 +4,7 @@
 /// The options of the basic tier. In C++17, assign the fields that you need, or pass just a TTL in braces:
 ///
 /// @code
-/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// const tranca::px_lock invoices{connection, "invoices", {30s}};
 /// @endcode
 
 #include <chrono>
@@ -18,7 +18,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// The timeout for connecting and for each round trip, unless another one is configured.
 inline constexpr milliseconds default_timeout{2'000};
@@ -41,7 +40,7 @@ struct connection_options {
     int max_connections = 16;  ///< The number of contexts that concurrent requests may open.
 
     /// Parses `host:port`, `redis://user:password@host:port/database` or `unix:///path`. The syntax is that of
-    /// tranca::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
+    /// tranca::managed::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
     ///
     /// @throws error with errc::invalid_url if the URL is malformed or needs the client tier. The message never
     ///     contains the password.
@@ -55,8 +54,9 @@ struct connection_options {
             options.host = parts.hosts.front().host;
             options.port = parts.hosts.front().port;
         } else {
-            detail::reject_url(std::string{parts.scheme.name} +
-                               ":// needs the client tier (tranca::client), or an adapter for your own Redis client");
+            detail::reject_url(
+                std::string{parts.scheme.name} +
+                ":// needs the client tier (tranca::managed::client), or an adapter for your own Redis client");
         }
         options.user = parts.user;
         options.password = parts.password;
@@ -68,7 +68,7 @@ struct connection_options {
             else if (name == "max_connections") options.max_connections = detail::parse_integer<int>(value).value_or(0);
             else
                 detail::reject_url("the option \"" + detail::printable(name, 30) +
-                                   "\" is unknown or needs the client tier (tranca::client)");
+                                   "\" is unknown or needs the client tier (tranca::managed::client)");
         }
         return options;
     }
@@ -124,6 +124,5 @@ struct atomic_semaphore_options {
     timespan max_poll{default_max_poll};       ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

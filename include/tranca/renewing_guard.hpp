@@ -13,13 +13,12 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Holds a lock or a semaphore permit for work of unknown length, by extending its lease on a thread of its own.
 ///
 /// @code
-/// const tranca::basic::px_lock report{connection, "report"};
-/// tranca::basic::renewing_guard held{report.acquire()};
+/// const tranca::px_lock report{connection, "report"};
+/// tranca::renewing_guard held{report.acquire()};
 /// for (int batch = 0; batch < 10 && held; ++batch) do_work(batch);
 /// held.commit({{"SET", "report:state", "done"}});
 /// @endcode
@@ -114,6 +113,5 @@ private:
     std::unique_ptr<detail::guard_renewer, delete_unless_inherited> renewer_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -13,7 +13,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
 ///
@@ -79,6 +78,5 @@ private:
     std::shared_ptr<const redisReply> reply_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -1,11 +1,10 @@
 #pragma once
 
 /// @file
-/// Includes the whole basic tier, except for the headers in `tranca/adapters`.
-
-/// @namespace tranca::basic
-/// The basic tier, which consists of a thin hiredis connection and seven locks and semaphores from *Redis in Action*.
-/// It is header-only C++17, needs only hiredis, and starts no thread except that of a renewing_guard.
+/// Includes the core, which is a hiredis connection and the locks and semaphores of *Redis in Action*. It needs only
+/// C++17 and hiredis, and starts no thread except that of a renewing_guard.
+///
+/// The headers in `tranca/adapters` and the managed locks in managed.hpp are separate.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 

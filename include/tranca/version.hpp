@@ -22,12 +22,5 @@
 /// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
 /// forward-declare them.
 namespace tranca {
-inline namespace TRANCA_ABI {
-namespace detail {
-
-// Gives the implementation access to the private members of the public classes; see detail/util/internals.hpp.
-struct internals;
-
-}  // namespace detail
-}  // namespace TRANCA_ABI
+inline namespace TRANCA_ABI {}
 }  // namespace tranca

@@ -14,7 +14,7 @@ add_executable(
   signals.cpp
   text.cpp)
 set_target_properties(tranca_tool PROPERTIES OUTPUT_NAME tranca)
-target_link_libraries(tranca_tool PRIVATE tranca::tranca fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(tranca_tool PRIVATE tranca::managed fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
 tranca_warnings(tranca_tool)
 tranca_sanitize(tranca_tool)
 

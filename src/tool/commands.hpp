@@ -13,6 +13,8 @@
 
 namespace tranca::tool {
 
+using namespace managed;
+
 /// Exit codes, following sysexits.h and the shell. Otherwise `tranca run` exits with the code of its command.
 enum exit_code {
     success = 0,

@@ -33,7 +33,8 @@ using namespace std::chrono_literals;
 milliseconds kill_margin(const job_options& options) { return options.ttl / 10; }
 
 lease_options lease_of(const job_options& options) {
-    detail::require_positive(options.ttl, "ttl");  // This and the limit on the grace period prevent an overflow.
+    managed::detail::require_positive(options.ttl,
+                                      "ttl");  // This and the limit on the grace period prevent an overflow.
     lease_options lease{.ttl = options.ttl};
     // The margin must cover one kill_margin to detect the loss, the grace period, and another kill_margin for SIGKILL
     // to take effect before the key expires.
@@ -144,7 +145,7 @@ private:
     milliseconds check_key() {
         if (options_.limit == 0 && !options_.is_reader && !options_.is_writer) return options_.wait;
         const bool has_timeout = options_.wait != milliseconds::max();
-        const auto deadline = detail::deadline_after(options_.wait);
+        const auto deadline = managed::detail::deadline_after(options_.wait);
         while (fatal_signal_ == 0) {
             try {
                 reject_basic_semaphore(redis_, key_of(options_), options_);
@@ -155,7 +156,7 @@ private:
             }
             wait(std::min(deadline, clock::now() + 100ms));
         }
-        return has_timeout ? std::max(0ms, detail::time_left_until(deadline)) : options_.wait;
+        return has_timeout ? std::max(0ms, managed::detail::time_left_until(deadline)) : options_.wait;
     }
 
     // Tries to acquire the lock into held_. Returns the signal that interrupted the wait, or 0.
@@ -224,8 +225,8 @@ private:
     }
 
     void wait_for_command() {
-        const auto deadline =
-            options_.max_run_time > 0ms ? detail::deadline_after(options_.max_run_time) : clock::time_point::max();
+        const auto deadline = options_.max_run_time > 0ms ? managed::detail::deadline_after(options_.max_run_time)
+                                                          : clock::time_point::max();
         while (is_command_running() && !is_terminating()) {
             supervise_until(deadline);
             if (!is_command_running() || clock::now() < deadline) continue;
@@ -246,7 +247,7 @@ private:
 
     // Keeps the lock for up to the grace period, because filters such as `tee >(gzip)` finish after the command.
     void wait_for_leftovers() {
-        const auto deadline = detail::deadline_after(options_.grace);
+        const auto deadline = managed::detail::deadline_after(options_.grace);
         // A scan can miss a process that forks and exits while it runs, so require two empty scans in a row.
         while (!is_terminating() && !(leftovers().empty() && leftovers().empty())) {
             if (clock::now() >= deadline || fatal_signal_ != 0) return handle_late_leftovers();
@@ -279,7 +280,7 @@ private:
     // Sends SIGTERM now. The guardian sends SIGKILL after the grace period.
     void terminate_descendants() {
         if (is_terminating()) return;
-        kill_at_ = detail::deadline_after(options_.grace);
+        kill_at_ = managed::detail::deadline_after(options_.grace);
         guardian_.set_deadline(std::min(lease_deadline_, kill_at_));
         auto processes = guardian_.descendants();
         if (processes.empty() && is_command_running()) processes.push_back({.pid = command_});  // /proc is unusable.

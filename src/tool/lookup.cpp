@@ -18,12 +18,13 @@ namespace {
 
 std::vector<std::string> prefixes_of(const report_options& options) {
     if (!options.prefix.empty()) return {options.prefix};
-    return {mutex_options{}.prefix, semaphore_options{}.prefix, detail::atomic_semaphore_prefix};
+    return {mutex_options{}.prefix, semaphore_options{}.prefix, managed::detail::atomic_semaphore_prefix};
 }
 
 // The ACL of the client tier does not cover atomic semaphores, so access is required only if the user asks for them.
 bool is_optional(const std::string& prefix, const report_options& options) {
-    return prefix == detail::atomic_semaphore_prefix && options.prefix.empty() && !options.pattern.starts_with(prefix);
+    return prefix == managed::detail::atomic_semaphore_prefix && options.prefix.empty() &&
+           !options.pattern.starts_with(prefix);
 }
 
 std::string quote_for_glob(std::string_view bytes, std::string_view special = "\\*?[") {
@@ -230,15 +231,15 @@ void reject_basic_semaphore(const client& redis, const std::string& key, const j
     if (!unreadable.empty()) print_message("could not check whether " + escape(key) + " holds other data");
     if (!lock) throw error(errc::invalid_argument, escape(key) + " holds data that tranca does not recognize");
     if (lock->type == lock_state::kind::atomic_semaphore)
-        throw error(errc::invalid_argument, escape(key) + " is a basic::atomic_semaphore. " + advice);
+        throw error(errc::invalid_argument, escape(key) + " is a tranca::atomic_semaphore. " + advice);
     if (is_book(*lock)) throw book_semaphore_error(key, advice);
     if (options.limit == 0 || !options.prefix.empty()) return;
 
     // These keys are separate from the job's, but its user probably means to share them.
-    for (const auto& namesake : {options.name, detail::atomic_semaphore_prefix + options.name}) {
+    for (const auto& namesake : {options.name, managed::detail::atomic_semaphore_prefix + options.name}) {
         if (!is_atomic_semaphore(redis, namesake)) continue;
         throw error(errc::invalid_argument,
-                    fmt::format("{} is a basic::atomic_semaphore. {}, or pass --prefix {} for a separate semaphore",
+                    fmt::format("{} is a tranca::atomic_semaphore. {}, or pass --prefix {} for a separate semaphore",
                                 escape(namesake), advice, semaphore_options{}.prefix));
     }
 }

@@ -13,6 +13,8 @@
 
 namespace tranca::tool {
 
+using namespace managed;
+
 /// Returns whether the error may mean that the server does not support the command. That includes a lost connection,
 /// because twemproxy disconnects when it receives an unsupported command.
 [[nodiscard]] bool is_unsupported(const error& failure);

@@ -17,8 +17,8 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include <tranca/managed/client.hpp>
 #include <tranca/detail/system/process_identity.hpp>
+#include <tranca/managed/client.hpp>
 
 #include "commands.hpp"
 #include "password.hpp"
@@ -106,7 +106,7 @@ struct program {
             const bool runs_once = job.at_least > milliseconds{0};
             job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || runs_once ? milliseconds{0} : milliseconds::max();
             job.prefix = prefix;
-            if (job.label.empty()) job.label = detail::os::process_label();  // Nested runs compare it.
+            if (job.label.empty()) job.label = managed::detail::os::process_label();  // Nested runs compare it.
             action = [this](const endpoint& server) { return run_job(server, job); };
         });
     }

@@ -13,6 +13,8 @@
 
 namespace tranca::tool {
 
+using namespace managed;
+
 /// Adds this process, its lock and its label to TRANCA_HELD.
 void export_held_lock(std::string_view key, std::string_view label);
 

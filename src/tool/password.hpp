@@ -8,6 +8,8 @@
 
 namespace tranca::tool {
 
+using namespace managed;
+
 /// Parses the URL. The first line of `password_file`, if one is named, replaces the URL's password.
 /// A regular file is read again for each new connection.
 [[nodiscard]] endpoint endpoint_with_password(const std::string& url, const std::string& password_file);

@@ -1,5 +1,5 @@
 # Checks the source tree itself: its layers, links, generated files and setup scripts.
-tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:tranca,INCLUDE_DIRECTORIES>,:>"
+tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:tranca_managed,INCLUDE_DIRECTORIES>,:>"
                  "${CMAKE_CURRENT_SOURCE_DIR}/check_layers")
 tranca_add_check(check_layers_can_fail "${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test")
 tranca_add_check(mutants_are_current "${PROJECT_SOURCE_DIR}/tests/verify/mutants/run" --check)

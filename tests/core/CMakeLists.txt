@@ -4,7 +4,7 @@ tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 SHARDS 6)
 
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
 add_library(core_plugin MODULE plugin.cpp)
-target_link_libraries(core_plugin PRIVATE tranca::basic)
+target_link_libraries(core_plugin PRIVATE tranca::tranca)
 set_target_properties(core_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 tranca_warnings(core_plugin)
 tranca_test_flags(core_plugin)

@@ -4,11 +4,11 @@
 namespace tranca::testing {
 namespace {
 
-class PoolAdapter : public basic_fixture {
+class PoolAdapter : public core_fixture {
 protected:
     context_pool pool{proxy.where(), 4};
-    basic::connection pooled{pool.adapter()};
-    const basic::px_lock lock{pooled, "thing"};
+    connection pooled{pool.adapter()};
+    const px_lock lock{pooled, "thing"};
 };
 
 TEST_F(PoolAdapter, SkipsContextsThatTheServerHasClosed) {
@@ -32,8 +32,8 @@ TEST_F(PoolAdapter, NeverMistakesAnUnreadReplyForAGrant) {
 
 TEST_F(PoolAdapter, ReportsAnEmptyPoolAsNotSent) {
     using handle = std::shared_ptr<redisContext>;
-    basic::connection empty{basic::pool_adapter([] { return handle{}; })};
-    basic::connection throwing{basic::pool_adapter([]() -> handle { throw std::runtime_error{"exhausted"}; })};
+    connection empty{pool_adapter([] { return handle{}; })};
+    connection throwing{pool_adapter([]() -> handle { throw std::runtime_error{"exhausted"}; })};
     for (auto* const through : {&empty, &throwing}) {
         const auto failure = error_of([&] { return through->command({"PING"}); });
         EXPECT_EQ(failure.reason(), errc::connect_failed);
@@ -47,8 +47,8 @@ TEST_F(PoolAdapter, SkipsClosedContextsWhateverThePoolLeavesInErrno) {
         errno = ENOENT;
         return context;
     };
-    basic::connection noisy{basic::pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
-    auto held = basic::px_lock{noisy, "thing"}.acquire();
+    connection noisy{pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
+    auto held = px_lock{noisy, "thing"}.acquire();
     proxy.reset_connections();
     EXPECT_EQ(held.commit({{"INCR", "a"}})[0].integer(), 1);
 }
@@ -59,18 +59,18 @@ TEST_F(PoolAdapter, SkipsClosedContextsAfterWaitingForAnExhaustedPool) {
         std::this_thread::sleep_until(free_at);
         return pool.take();
     };
-    basic::connection busy{basic::pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
+    connection busy{pool_adapter(take, [&](redisContext* context) { pool.give_back(context); })};
     proxy.reset_connections();
     EXPECT_EQ(busy.command({"INCR", "a"}).integer(), 1);
 }
 
 TEST_F(PoolAdapter, AsksAPoolThatReturnsNullOnlyOnce) {
     int attempts = 0;
-    basic::connection empty{basic::pool_adapter([&] {
+    connection empty{pool_adapter([&] {
         ++attempts;
         return unique_context{};
     })};
-    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return basic::px_lock(empty, "thing").try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return px_lock(empty, "thing").try_acquire(); }));
     EXPECT_EQ(attempts, 1);
 }
 
@@ -83,9 +83,9 @@ TEST_F(PoolAdapter, TriesEachContextOfAPoolThatCannotConnectOnlyOnce) {
     };
     proxy.refuse_connections();
     context_pool failing{connect, size};
-    basic::connection down{failing.adapter()};
+    connection down{failing.adapter()};
     attempts = 0;
-    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return basic::px_lock(down, "a").try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return px_lock(down, "a").try_acquire(); }));
     EXPECT_LE(attempts, size + 1) << "the last attempt shows that the pool has come full circle";
 }
 
@@ -93,23 +93,23 @@ TEST_F(PoolAdapter, GivesUpOnAPoolThatKeepsCreatingFailedContexts) {
     proxy.refuse_connections();
     std::vector<unique_context> created;  // None is freed, so no address is reused.
     const auto take = [&] { return created.emplace_back(plain_context(proxy.where())).get(); };
-    basic::connection down{basic::pool_adapter(take, [](redisContext*) {})};
-    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return basic::px_lock(down, "a").try_acquire(); }));
+    connection down{pool_adapter(take, [](redisContext*) {})};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "refused", [&] { return px_lock(down, "a").try_acquire(); }));
     EXPECT_LE(created.size(), 33U);
 }
 
 TEST_F(PoolAdapter, StopsReplacingTheContextsOfAPoolThatFreesThemLater) {
     std::vector<unique_context> created;  // None is freed, so neither an address nor a descriptor is reused.
     const auto take = [&] { return created.emplace_back(plain_context(server.tcp())).get(); };
-    basic::connection growing{basic::pool_adapter(take, [](redisContext*) {})};
+    connection growing{pool_adapter(take, [](redisContext*) {})};
     const auto replica = demoted(server);
-    EXPECT_TRUE(fails_with(errc::read_only, [&] { return basic::px_lock(growing, "a").try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return px_lock(growing, "a").try_acquire(); }));
     EXPECT_LE(created.size(), 135U);
 }
 
 TEST_F(PoolAdapter, WaitsForOnlyOneConnectTimeout) {
     proxy.refuse_connections();
-    basic::connection down{basic::pool_adapter([&] {
+    connection down{pool_adapter([&] {
         std::this_thread::sleep_for(2s);
         return plain_context(proxy.where());
     })};
@@ -118,7 +118,7 @@ TEST_F(PoolAdapter, WaitsForOnlyOneConnectTimeout) {
 
 TEST_F(PoolAdapter, AsksAPoolThatCannotLogInOnlyOnce) {
     int attempts = 0;
-    basic::connection full{basic::pool_adapter([&] {
+    connection full{pool_adapter([&] {
         ++attempts;
         plain_context(server.tcp()).reset();
         return unique_context{};
@@ -140,7 +140,7 @@ TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
     };
     for (int i = 0; i < 8; ++i)
         idle.push_back(plain_context(server.tcp()));
-    basic::connection repairing{basic::pool_adapter(take, repair_and_give_back)};
+    connection repairing{pool_adapter(take, repair_and_give_back)};
     server.sigkill();
     EXPECT_TRUE(fails_with(errc::connect_failed, [&] { repairing.connect(); }));
     server.start_again();
@@ -149,11 +149,8 @@ TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
 
 TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
     const auto give_back = [&](redisContext* context) { pool.give_back(context); };
-    basic::connection single{
-        basic::pool_adapter([&] { return pool.take(); }, give_back, basic::thread_safety::single_threaded)};
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
-        return basic::renewing_guard{basic::px_lock{single, "a"}.acquire()};
-    }));
+    connection single{pool_adapter([&] { return pool.take(); }, give_back, thread_safety::single_threaded)};
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return renewing_guard{px_lock{single, "a"}.acquire()}; }));
 }
 
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
@@ -171,7 +168,7 @@ TEST_F(PoolAdapter, SurvivesAPauseOnContextsWithoutATimeout) {
 }
 
 // A pool of 20 that reconnects a failed context as soon as it gets it back, which takes 300 ms.
-class SlowPool : public basic_fixture {
+class SlowPool : public core_fixture {
 protected:
     void repair_and_give_back(redisContext* context) {
         if (context->err != 0) {
@@ -184,9 +181,9 @@ protected:
 
     int repairs = 0;
     context_pool pool{proxy.where(), 20};
-    basic::connection pooled{basic::pool_adapter([this] { return pool.take(); },
-                                                 [this](redisContext* context) { repair_and_give_back(context); })};
-    basic::guard held = basic::px_lock{pooled, "thing", {1min}}.acquire();
+    connection pooled{
+        pool_adapter([this] { return pool.take(); }, [this](redisContext* context) { repair_and_give_back(context); })};
+    guard held = px_lock{pooled, "thing", {1min}}.acquire();
 };
 
 TEST_F(SlowPool, IsReconnectedForOnlyASecondByADestructor) {
@@ -206,37 +203,37 @@ TEST_F(SlowPool, LeavesACommitUnsentIfItLendsOnlyClosedContextsForASecond) {
     EXPECT_LE(repairs, 5);
 }
 
-class CommandFunction : public basic_fixture {
+class CommandFunction : public core_fixture {
 protected:
     std::function<void(std::string_view name, std::string_view key)> after_command = [](auto, auto) {};
-    const basic::command_function run = [this](const auto& command, std::string_view key) {
+    const command_function run = [this](const auto& command, std::string_view key) {
         auto result = redis.pipeline({command}).front();
         after_command(command.front(), key);
         return result;
     };
-    basic::connection forwarding{basic::function_adapter(run, basic::delivery::at_most_once)};
-    const basic::px_lock lock{forwarding, "thing"};
+    connection forwarding{function_adapter(run, delivery::at_most_once)};
+    const px_lock lock{forwarding, "thing"};
 };
 
 TEST_F(CommandFunction, MayReturnAnyPointerToAReply) {
     const auto context = plain_context(server.tcp());
     const auto untyped = [&](const auto&, auto) { return ::redisCommand(context.get(), "PING"); };
-    const auto plain = [&](const basic::connection::arguments& command, auto key) {
+    const auto plain = [&](const connection::arguments& command, auto key) {
         return static_cast<redisReply*>(untyped(command, key));
     };
     const auto smart = [&](const auto& command, auto key) {
         return std::unique_ptr<redisReply, void (*)(void*)>{plain(command, key), ::freeReplyObject};
     };
-    for (const auto& each : std::vector<basic::command_function>{untyped, plain, smart})
-        EXPECT_EQ(basic::connection{basic::function_adapter(each)}.command({"PING"}).text(), "PONG");
-    EXPECT_EQ(basic::connection{basic::function_adapter(plain)}.command({"PING"}).text(), "PONG");
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { return basic::function_adapter(nullptr); }));
+    for (const auto& each : std::vector<command_function>{untyped, plain, smart})
+        EXPECT_EQ(connection{function_adapter(each)}.command({"PING"}).text(), "PONG");
+    EXPECT_EQ(connection{function_adapter(plain)}.command({"PING"}).text(), "PONG");
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { return function_adapter(nullptr); }));
 }
 
 TEST_F(CommandFunction, ReceivesTheRoutingKey) {
     std::set<std::string> keys;
     after_command = [&](auto, auto key) { keys.emplace(key); };
-    EXPECT_TRUE(basic::guarded_semaphore(forwarding, "{a}", 1).acquire().extend());
+    EXPECT_TRUE(guarded_semaphore(forwarding, "{a}", 1).acquire().extend());
     EXPECT_THAT(keys, ElementsAre("lock:{a}", "{a}"));
 }
 
@@ -244,16 +241,16 @@ TEST_F(CommandFunction, HasItsFailuresTranslatedAndCleanedUp) {
     const std::vector<std::pair<std::function<void()>, errc>> failures{
         {[] { throw std::runtime_error{"the store is disabled"}; }, errc::connection_lost},
         {[] { throw 42; }, errc::connection_lost},
-        {[] { static_cast<void>(basic::reply{nullptr}); }, errc::connection_lost},
+        {[] { static_cast<void>(reply{nullptr}); }, errc::connection_lost},
         {[] { throw std::runtime_error{"NOPERM this user has no permissions"}; }, errc::no_permission},
     };
     for (const auto& failure : failures) {
-        basic::connection resending{basic::function_adapter([&](const auto& command, auto) {
+        connection resending{function_adapter([&](const auto& command, auto) {
             auto result = redis.command(command);
             after_command(command.front(), "");
             return result;
         })};
-        const basic::px_lock own{resending, "thing"};
+        const px_lock own{resending, "thing"};
         after_command = [&](auto name, auto) {
             if (name == "SET") failure.first();
         };
@@ -291,16 +288,15 @@ TEST_F(CommandFunction, IsRepeatedForAWhileDuringASlotMigration) {
 
 TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
     auto held = lock.acquire();
-    EXPECT_TRUE(
-        fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{std::move(held)}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "thread-safe", [&] { return renewing_guard{std::move(held)}; }));
     EXPECT_EQ(held.release(), release_result::released);
 
-    basic::connection resending{basic::function_adapter(run)};
-    const basic::px_lock other{resending, "thing"};
+    connection resending{function_adapter(run)};
+    const px_lock other{resending, "thing"};
     EXPECT_TRUE(fails_with(errc::invalid_argument, "at_most_once", [&] { return other.reading({{"GET", "a"}}); }));
 }
 
-using ReadOnlyCommands = basic_fixture;
+using ReadOnlyCommands = core_fixture;
 
 TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {
     int known = 0;
@@ -313,7 +309,7 @@ TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {
     EXPECT_GT(known, 50);
 }
 
-using KeysOfCommand = basic_fixture;
+using KeysOfCommand = core_fixture;
 
 TEST_F(KeysOfCommand, AreThoseThatRedisReports) {
     for (std::string_view text :

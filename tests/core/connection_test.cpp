@@ -1,4 +1,4 @@
-// basic::connection, with owned and borrowed contexts.
+// connection, with owned and borrowed contexts.
 #include <fcntl.h>
 
 #include "core/core_fixture.hpp"
@@ -12,10 +12,10 @@
 namespace tranca::testing {
 namespace {
 
-using BasicConnection = basic_fixture;
+using BasicConnection = core_fixture;
 
 /// Finds the socket of a connection by the port that the server sees.
-[[nodiscard]] int socket_of(basic::connection& own) {
+[[nodiscard]] int socket_of(connection& own) {
     const auto client = own.command({"CLIENT", "LIST"}).text();
     const auto id = "id=" + std::to_string(own.command({"CLIENT", "ID"}).integer());
     for (int socket = 0; socket < 1'024; ++socket) {
@@ -32,7 +32,7 @@ TEST_F(BasicConnection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_wo
 
 TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     const acl_user user{server, "app", {"~*", "+@all"}};
-    basic::connection own{
+    connection own{
         {.unix_socket = server.unix_socket().path, .user = "app", .password = user.password(), .database = 3}};
     own.command({"SET", "a", "1"});
     EXPECT_EQ(raw.exists("a"), 0);
@@ -44,18 +44,18 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
 TEST_F(BasicConnection, ExplainsAUrlThatNeedsTheClientTier) {
     for (const char* const url : {"rediss://:s3cret@a", "redis-sentinel://:s3cret@a,b/m", "redis-cluster://:s3cret@a",
                                   "redis://:s3cret@a?check_every=1s"})
-        EXPECT_THAT(error_of([&] { basic::connection{url}; }).what(),
+        EXPECT_THAT(error_of([&] { connection{url}; }).what(),
                     AllOf(HasSubstr("client tier"), Not(HasSubstr("s3cret"))));
-    EXPECT_TRUE(fails_with(errc::invalid_url, [] { basic::connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_url, [] { connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
 }
 
 TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
-    const auto idle_seconds = [](basic::connection& own) {
+    const auto idle_seconds = [](connection& own) {
         EXPECT_TRUE(os::has_keepalive(socket_of(own)));
         return os::get_option(socket_of(own), IPPROTO_TCP, TCP_KEEPIDLE);
     };
-    basic::connection plain{[&] { return plain_context(server.tcp()).release(); }};
-    basic::connection configured{[&] {
+    connection plain{[&] { return plain_context(server.tcp()).release(); }};
+    connection configured{[&] {
         auto context = plain_context(server.tcp());
         os::enable_keepalive(context->fd, 77s, 7s);
         return context.release();
@@ -69,7 +69,7 @@ TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(socket_of(redi
 
 TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
     const full_listener unresponsive;
-    basic::connection own{{.port = unresponsive.where().port, .connect_timeout = 300ms}};
+    connection own{{.port = unresponsive.where().port, .connect_timeout = 300ms}};
     const signal_storm storm;
     EXPECT_TRUE(takes_between(
         300ms, 1s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, "timed out", [&] { own.connect(); })); }));
@@ -77,58 +77,57 @@ TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
 }
 
 TEST_F(BasicConnection, ReportsAFailedHandshake) {
-    basic::connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
+    connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
     EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { unknown_user.connect(); }));
     const auto password = password_required(server, "s3cret");
     EXPECT_TRUE(fails_with(errc::authentication, "NOAUTH", [&] { redis.connect(); }));
-    basic::connection no_database{{.port = server.port(), .password = "s3cret", .database = 99}};
+    connection no_database{{.port = server.port(), .password = "s3cret", .database = 99}};
     EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
 }
 
 TEST_F(BasicConnection, NeedsNoPermissionForPing) {
     const acl_user user{server, "no-ping", {"~*", "+@all", "-ping"}};
-    basic::connection limited{user.url()};
+    connection limited{user.url()};
     EXPECT_NO_THROW(limited.connect());
 }
 
 TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
     const acl_user user{server, "no-zrem", {"~*", "+@all", "-zrem"}};
-    basic::connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
-    EXPECT_TRUE(basic::px_lock(limited, "a").try_acquire());
-    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return basic::clock_semaphore(limited, "b", 1).acquire(); }));
+    connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
+    EXPECT_TRUE(px_lock(limited, "a").try_acquire());
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return clock_semaphore(limited, "b", 1).acquire(); }));
 }
 
 TEST_F(BasicConnection, IsNotInDoubtBeforeAnyClaimWasSent) {
     redis.command({"PING"});
     server.sigkill();
-    EXPECT_FALSE(error_of([&] { return basic::px_lock(redis, "a").acquire(); }).in_doubt());
+    EXPECT_FALSE(error_of([&] { return px_lock(redis, "a").acquire(); }).in_doubt());
 }
 
 TEST_F(BasicConnection, NeverPrintsThePassword) {
     const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
-    basic::connection own{{.port = quoting.where().port, .password = "s3cret"}};
+    connection own{{.port = quoting.where().port, .password = "s3cret"}};
     EXPECT_THAT(error_of([&] { own.connect(); }).what(), AllOf(HasSubstr("AUTH"), Not(HasSubstr("s3cret"))));
-    EXPECT_THAT(error_of([] { basic::connection{"redis://:s3cret@cache", 6379}; }).what(), Not(HasSubstr("s3cret")));
+    EXPECT_THAT(error_of([] { connection{"redis://:s3cret@cache", 6379}; }).what(), Not(HasSubstr("s3cret")));
 }
 
 TEST_F(BasicConnection, RejectsBadOptions) {
-    const std::vector<basic::connection_options> bad{{.host = ""},
-                                                     {.host = "a\0b"s},
-                                                     {.host = "cache:6380,password=s3cret"},
-                                                     {.port = 0},
-                                                     {.port = 65'536},
-                                                     {.unix_socket = std::string(200, 'x')},
-                                                     {.user = "app"},
-                                                     {.database = -1},
-                                                     {.max_connections = 0},
-                                                     {.connect_timeout = 0ms},
-                                                     {.command_timeout = -1ms}};
+    const std::vector<connection_options> bad{{.host = ""},
+                                              {.host = "a\0b"s},
+                                              {.host = "cache:6380,password=s3cret"},
+                                              {.port = 0},
+                                              {.port = 65'536},
+                                              {.unix_socket = std::string(200, 'x')},
+                                              {.user = "app"},
+                                              {.database = -1},
+                                              {.max_connections = 0},
+                                              {.connect_timeout = 0ms},
+                                              {.command_timeout = -1ms}};
     for (const auto& options : bad)
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { basic::connection{options}; }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { connection{options}; }));
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({}); }));
-    EXPECT_TRUE(
-        fails_with(errc::invalid_argument, [] { basic::context_adapter{static_cast<redisContext*>(nullptr)}; }));
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { basic::connection{basic::connection::context_factory{}}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { context_adapter{static_cast<redisContext*>(nullptr)}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { connection{connection::context_factory{}}; }));
 }
 
 TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
@@ -153,7 +152,7 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
         std::signal(SIGPIPE, SIG_DFL);
         const unique_context context{::redisConnectUnix(server.unix_socket().path.c_str())};
         // The other kinds would notice the close before writing.
-        basic::connection borrowed{basic::context_adapter{*context}};
+        connection borrowed{context_adapter{*context}};
         redis.command({"CLIENT", "KILL", "ID", borrowed.command({"CLIENT", "ID"}).integer()});
         EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return borrowed.command({"PING"}); }));
         sigset_t blocked;
@@ -169,8 +168,8 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
     strict.checked_command({"CONFIG", "SET", "client-query-buffer-limit", "1048576"});
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
-        basic::connection direct{options_for(strict.unix_socket())};
-        basic::connection made{[&] { return ::redisConnectUnix(strict.unix_socket().path.c_str()); }};
+        connection direct{options_for(strict.unix_socket())};
+        connection made{[&] { return ::redisConnectUnix(strict.unix_socket().path.c_str()); }};
         const std::string value(8'000'000, 'x');
         for (auto* const through : {&direct, &made})
             EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return through->command({"SET", "a", value}); }));
@@ -182,13 +181,13 @@ TEST_F(BasicConnection, SendsALargeRequestDespiteSignals) {
     std::string value;
     for (int i = 0; i < 1'000'000; ++i)
         value += std::to_string(i);
-    basic::connection direct{options_for(server.unix_socket())};
+    connection direct{options_for(server.unix_socket())};
     const signal_storm storm;
     EXPECT_TRUE(direct.command({"ECHO", value}).text() == value);
 }
 
 TEST_F(BasicConnection, TimesOutWhileSendingALargeRequest) {
-    basic::connection direct{options_for(server.unix_socket(), 300ms)};
+    connection direct{options_for(server.unix_socket(), 300ms)};
     direct.connect();
     const auto silence = frozen(server);
     const auto failure = error_of([&] { return direct.command({"SET", "a", std::string(8'000'000, 'x')}); });
@@ -205,7 +204,7 @@ TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {
 TEST_F(BasicConnection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
 
 TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
-    basic::connection own{options_for(proxy.where(), 300ms)};
+    connection own{options_for(proxy.where(), 300ms)};
     own.connect();
     proxy.black_hole(direction::to_client);
     const signal_storm storm;
@@ -218,8 +217,8 @@ TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socke
 
 TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
     int calls = 0;
-    basic::connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};
-    const basic::px_lock lock{own, "thing"};
+    connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};
+    const px_lock lock{own, "thing"};
     EXPECT_TRUE(fails_with(errc::connect_failed, "lock:thing", [&] { return lock.acquire(); }));
     EXPECT_EQ(lock.acquire().release(), release_result::released);
     EXPECT_EQ(calls, 2);
@@ -229,7 +228,7 @@ TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
 TEST_F(BasicConnection, UsesTlsThroughAFactory) {
     redis_server secure{{.password = "s3cret", .tls = &certificates()}};
     const auto connect_to = [&](const std::string& host, const std::filesystem::path& authority) {
-        return basic::connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
+        return connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
     };
     const auto logins = secure.raw().calls("auth");
     EXPECT_TRUE(fails_with(errc::connect_failed, "verify",
@@ -240,7 +239,7 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
     EXPECT_EQ(secure.raw().calls("auth"), logins + 1) << "only the test itself has logged in";
 
     auto own = connect_to("localhost", certificates().ca());
-    auto held = basic::px_lock{own, "thing"}.acquire();
+    auto held = px_lock{own, "thing"}.acquire();
     const std::string several_records(100'000, 'x');
     EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
     kill_connections(secure);
@@ -251,16 +250,16 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
 TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
 #endif
 
-class BorrowedContext : public basic_fixture {
+class BorrowedContext : public core_fixture {
 protected:
-    [[nodiscard]] basic::reply run(const char* command) {
-        return basic::reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};
+    [[nodiscard]] reply run(const char* command) {
+        return reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};
     }
 
     const unique_context context = plain_context(proxy.where());
-    const basic::context_adapter lent{*context};
-    basic::connection borrowed{lent};
-    const basic::px_lock lock{borrowed, "thing"};
+    const context_adapter lent{*context};
+    connection borrowed{lent};
+    const px_lock lock{borrowed, "thing"};
 };
 
 TEST_F(BorrowedContext, RejectsUnsentCommandsAndLeavesThemIntact) {
@@ -345,8 +344,7 @@ TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {
 }
 
 TEST_F(BorrowedContext, CannotBeSharedWithARenewingThread) {
-    EXPECT_TRUE(
-        fails_with(errc::invalid_argument, "thread-safe", [&] { return basic::renewing_guard{lock.acquire()}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "thread-safe", [&] { return renewing_guard{lock.acquire()}; }));
     EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
@@ -360,9 +358,9 @@ TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
 }
 
 TEST_F(BorrowedContext, IsSharedByTheCopiesOfItsAdapter) {
-    basic::connection second{lent};
+    connection second{lent};
     const auto replacement = plain_context(server.tcp());
-    basic::context_adapter{lent}.reset(replacement.get());
+    context_adapter{lent}.reset(replacement.get());
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { lent.reset(nullptr); }));
     proxy.reset_connections();
     EXPECT_EQ(second.command({"CLIENT", "ID"}).integer(), borrowed.command({"CLIENT", "ID"}).integer());

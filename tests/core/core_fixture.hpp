@@ -9,9 +9,8 @@
 
 namespace tranca::testing {
 
-[[nodiscard]] inline basic::connection_options options_for(const address& server,
-                                                           milliseconds timeout = generous_timeout) {
-    basic::connection_options options;
+[[nodiscard]] inline connection_options options_for(const address& server, milliseconds timeout = generous_timeout) {
+    connection_options options;
     options.host = server.host;
     options.port = server.port;
     options.unix_socket = server.path;
@@ -56,8 +55,8 @@ public:
         returned_.notify_one();
     }
 
-    [[nodiscard]] basic::adapter adapter() {
-        return basic::pool_adapter([this] { return take(); }, [this](redisContext* context) { give_back(context); });
+    [[nodiscard]] tranca::adapter adapter() {
+        return pool_adapter([this] { return take(); }, [this](redisContext* context) { give_back(context); });
     }
 
 private:
@@ -73,7 +72,7 @@ inline void run_on_threads(int count, const std::function<void()>& work) {
         threads.emplace_back(work);
 }
 
-class basic_fixture : public redis_fixture {
+class core_fixture : public redis_fixture {
 protected:
     /// Deletes every key whose remaining TTL is at most `span`.
     void let_expire(milliseconds span = milliseconds::max()) {
@@ -84,14 +83,14 @@ protected:
     }
 
     /// Returns the clock of a machine that is `skew` ahead of `wall`.
-    [[nodiscard]] basic::wall_clock clock_at(milliseconds skew) const {
+    [[nodiscard]] wall_clock clock_at(milliseconds skew) const {
         return [this, skew] { return wall + skew; };
     }
 
     std::chrono::system_clock::time_point wall = std::chrono::system_clock::now();  // Only the test advances it.
-    basic::connection redis{options_for(server.tcp())};
+    tranca::connection redis{options_for(server.tcp())};
     tcp_proxy proxy{server.tcp()};
-    basic::connection proxied{options_for(proxy.where())};
+    tranca::connection proxied{options_for(proxy.where())};
 };
 
 }  // namespace tranca::testing

@@ -5,15 +5,7 @@
 namespace tranca::testing {
 namespace {
 
-using basic::atomic_semaphore;
-using basic::clock_semaphore;
-using basic::fair_semaphore;
-using basic::guarded_semaphore;
-using basic::naive_lock;
-using basic::px_lock;
-using basic::timeout_lock;
-
-class FailureMode : public basic_fixture {
+class FailureMode : public core_fixture {
 protected:
     /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
     template <class Lock>
@@ -27,7 +19,7 @@ protected:
 };
 
 TEST_F(FailureMode, NaiveLockStaysHeldAfterACrash) {
-    const auto is_free_after_a_crash = [&](const basic::acquirable& lock) {
+    const auto is_free_after_a_crash = [&](const acquirable& lock) {
         lock.acquire().abandon();
         let_expire();
         return !lock.try_acquire().empty();
@@ -49,7 +41,7 @@ TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
         const auto third = next.try_acquire();
         return int{!!second} + int{!!third};
     };
-    const basic::lock_options brief{.ttl = 1s}, lasting{.ttl = 60s};
+    const lock_options brief{.ttl = 1s}, lasting{.ttl = 60s};
     EXPECT_EQ(holders(timeout_lock{proxied, "thing", brief}, timeout_lock{redis, "thing", lasting}), 2);
     raw.flush();
     EXPECT_EQ(holders(px_lock{proxied, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
@@ -94,7 +86,7 @@ protected:
         return int{!!first} + int{!!second};
     }
 
-    [[nodiscard]] static guarded_semaphore guarded(basic::connection& through) {
+    [[nodiscard]] static guarded_semaphore guarded(connection& through) {
         return {through, "thing", 1, {}, {.ttl = 60s, .wait = 10ms}};
     }
 };

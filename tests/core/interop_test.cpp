@@ -4,14 +4,14 @@
 namespace tranca::testing {
 namespace {
 
-using Interop = basic_fixture;
+using Interop = core_fixture;
 
 // The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
 TEST_F(Interop, BasicTierRespectsHoldersThatUseTheBooksCode) {
     ASSERT_EQ(raw.checked_command({"SETNX", "lock:market:", "theirs"}), 1);
-    EXPECT_TRUE((basic::naive_lock{redis, "market:"}.try_acquire().empty()));
+    EXPECT_TRUE((naive_lock{redis, "market:"}.try_acquire().empty()));
 
-    const basic::fair_semaphore semaphore{redis, "market:", 2};
+    const fair_semaphore semaphore{redis, "market:", 2};
     const auto ours = semaphore.acquire();
     const auto number = std::to_string(raw.checked_command({"INCR", "market::counter"}).integer);
     const auto now = std::to_string(std::chrono::system_clock::to_time_t(std::chrono::system_clock::now()));
@@ -25,16 +25,16 @@ TEST_F(Interop, BasicTierRespectsHoldersThatUseTheBooksCode) {
 
 TEST_F(Interop, PermitScoresAreSecondsSince1970) {
     wall = std::chrono::system_clock::time_point{1'700'000'000s + 250ms};
-    const auto held = basic::clock_semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
+    const auto held = clock_semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
     EXPECT_EQ(std::stod(raw.checked_command({"ZRANGE", "thing", "0", "0", "WITHSCORES"})[1].text), 1'700'000'000.25);
 }
 
 TEST_F(Interop, OnlyTimeoutLockGivesAForeignKeyATtl) {
     raw.set("lock:thing", "foreign");
-    EXPECT_TRUE(basic::naive_lock(redis, "thing").try_acquire().empty());
-    EXPECT_TRUE(basic::px_lock(redis, "thing").try_acquire().empty());
+    EXPECT_TRUE(naive_lock(redis, "thing").try_acquire().empty());
+    EXPECT_TRUE(px_lock(redis, "thing").try_acquire().empty());
     EXPECT_EQ(raw.pttl("lock:thing"), -1);
-    EXPECT_TRUE(basic::timeout_lock(redis, "thing", {5s}).try_acquire().empty());
+    EXPECT_TRUE(timeout_lock(redis, "thing", {5s}).try_acquire().empty());
     EXPECT_EQ(raw.get("lock:thing"), "foreign");
     EXPECT_GT(raw.pttl("lock:thing"), 4'000);
 }
@@ -42,7 +42,7 @@ TEST_F(Interop, OnlyTimeoutLockGivesAForeignKeyATtl) {
 // TTL returns 0 during the last half second, which the book's first printing mistook for a missing TTL.
 TEST_F(Interop, TimeoutLockDoesNotProlongAnExpiringKey) {
     raw.set("lock:thing", "dead", 400ms);
-    EXPECT_TRUE(basic::timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s));
+    EXPECT_TRUE(timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s));
 }
 
 // A client that uses redis-py's Lock. Its arguments are the port, the lock name, and either "try" (make one attempt) or
@@ -60,7 +60,7 @@ if what == "hold":
 lock.release()
 )";
 
-class RedisPy : public basic_fixture {
+class RedisPy : public core_fixture {
 protected:
     void SetUp() override {
         if (std::getenv("TRANCA_TEST_PYTHON") == nullptr) GTEST_SKIP() << "missing tool: python3-redis";
@@ -71,7 +71,7 @@ protected:
             {std::getenv("TRANCA_TEST_PYTHON"), "-c", redis_py_client, std::to_string(server.port()), "thing", what});
     }
 
-    basic::px_lock ours{redis, "thing", {.ttl = 60s, .prefix = ""}};
+    px_lock ours{redis, "thing", {.ttl = 60s, .prefix = ""}};
 };
 
 TEST_F(RedisPy, IsKeptOutByPxLock) {

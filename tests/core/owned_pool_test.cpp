@@ -4,15 +4,15 @@
 namespace tranca::testing {
 namespace {
 
-class OwnedPool : public basic_fixture {
+class OwnedPool : public core_fixture {
 protected:
     /// Makes `count` requests at once, each of which occupies a context for 100 ms.
-    void run_concurrently(basic::connection& shared, int count) {
+    void run_concurrently(connection& shared, int count) {
         proxy.delay_replies(100ms, "ECHO");
         run_on_threads(count, [&] { EXPECT_EQ(shared.command({"ECHO", "x"}).text(), "x"); });
     }
 
-    [[nodiscard]] basic::connection_options with_limit(int max_connections, milliseconds timeout = generous_timeout) {
+    [[nodiscard]] connection_options with_limit(int max_connections, milliseconds timeout = generous_timeout) {
         auto options = options_for(proxy.where(), timeout);
         options.max_connections = max_connections;
         return options;
@@ -21,7 +21,7 @@ protected:
 
 TEST_F(OwnedPool, UsesOneSocketForOneThread) {
     for (int round = 0; round < 10; ++round)
-        basic::guarded_semaphore{proxied, "thing", 1}.acquire().release();
+        guarded_semaphore{proxied, "thing", 1}.acquire().release();
     EXPECT_EQ(proxy.connections_seen(), 1U);
 }
 
@@ -71,7 +71,7 @@ TEST_F(OwnedPool, WaitsForAnOpenContextIfTheServerIsFull) {
 }
 
 TEST_F(OwnedPool, GrowsRightAfterAStall) {
-    basic::connection shared{with_limit(8, 2s)};
+    connection shared{with_limit(8, 2s)};
     shared.connect();
     auto silence = frozen(server);
     auto opening = std::async(std::launch::async, [&] {
@@ -88,7 +88,7 @@ TEST_F(OwnedPool, GrowsRightAfterAStall) {
 }
 
 TEST_F(OwnedPool, TimesOutWithoutDoubtIfNoContextBecomesFree) {
-    basic::connection single{with_limit(1, 1s)};
+    connection single{with_limit(1, 1s)};
     proxy.delay_replies(700ms, "INCR");
     std::atomic<int> failures{0};
     run_on_threads(3, [&] {
@@ -104,7 +104,7 @@ TEST_F(OwnedPool, TimesOutWithoutDoubtIfNoContextBecomesFree) {
 }
 
 TEST_F(OwnedPool, ServesWaitingThreadsInOrder) {
-    basic::connection single{with_limit(1)};
+    connection single{with_limit(1)};
     proxy.hold("RPUSH");
     std::vector<std::jthread> threads;
     for (int i = 0; i < 6; ++i) {
@@ -149,7 +149,7 @@ TEST_F(OwnedPool, NeverCallsItsFactoryConcurrently) {
         --active;
         return plain_context(proxy.where()).release();
     };
-    basic::connection single{factory}, several{factory, 4};
+    connection single{factory}, several{factory, 4};
     run_concurrently(single, 8);
     EXPECT_EQ(proxy.connections_seen(), 1U);
     run_concurrently(several, 8);
@@ -160,7 +160,7 @@ TEST_F(OwnedPool, KeepsItsSocketsOffClosedStandardStreams) {
     child_process child{[&] {
         for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
             ::close(stream);
-        basic::connection made{[&] { return plain_context(server.tcp()).release(); }};
+        connection made{[&] { return plain_context(server.tcp()).release(); }};
         redis.connect();
         made.connect();
         for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
@@ -170,8 +170,8 @@ TEST_F(OwnedPool, KeepsItsSocketsOffClosedStandardStreams) {
 }
 
 TEST_F(OwnedPool, DoesNotMultiplyTheTimeoutOfAFrozenServer) {
-    basic::connection shared{options_for(server.tcp(), 500ms)};
-    const basic::px_lock lock{shared, "thing"};
+    connection shared{options_for(server.tcp(), 500ms)};
+    const px_lock lock{shared, "thing"};
     lock.acquire().release();
     const auto silence = frozen(server);
     const stopwatch since_start;
@@ -181,16 +181,16 @@ TEST_F(OwnedPool, DoesNotMultiplyTheTimeoutOfAFrozenServer) {
 
 TEST_F(OwnedPool, DoesNotMultiplyTheConnectTimeout) {
     const full_listener unresponsive;
-    basic::connection shared{{.port = unresponsive.where().port, .connect_timeout = 500ms, .command_timeout = 500ms}};
-    const basic::px_lock lock{shared, "thing"};
+    connection shared{{.port = unresponsive.where().port, .connect_timeout = 500ms, .command_timeout = 500ms}};
+    const px_lock lock{shared, "thing"};
     const stopwatch since_start;
     run_on_threads(16, [&] { EXPECT_FALSE(error_of([&] { return lock.acquire(); }).in_doubt()); });
     EXPECT_LT(since_start.elapsed(), 5 * 500ms);
 }
 
 TEST_F(OwnedPool, RecoversAllThreadsFromASilentDrop) {
-    basic::connection shared{options_for(proxy.where(), 500ms)};
-    const basic::atomic_semaphore permits{shared, "thing", 8};
+    connection shared{options_for(proxy.where(), 500ms)};
+    const atomic_semaphore permits{shared, "thing", 8};
     permits.acquire().release();
     run_concurrently(shared, 8);
     for (std::size_t connection = 1; connection <= 8; ++connection)
@@ -200,7 +200,7 @@ TEST_F(OwnedPool, RecoversAllThreadsFromASilentDrop) {
 
 TEST_F(OwnedPool, AdmitsABurstToAGuardedSemaphore) {
     proxy.delay_replies(5ms);
-    const basic::guarded_semaphore permits{proxied, "thing", 100};
+    const guarded_semaphore permits{proxied, "thing", 100};
     run_on_threads(32, [&] { EXPECT_NE(permits.try_acquire().detach(), ""); });
 }
 

@@ -6,16 +6,16 @@
 namespace tranca::testing {
 namespace {
 
-static_assert(!std::is_copy_constructible_v<basic::guard> && !std::is_copy_assignable_v<basic::guard>);
-static_assert(std::is_nothrow_move_constructible_v<basic::guard> && std::is_nothrow_move_assignable_v<basic::guard>);
-static_assert(!std::is_constructible_v<bool, basic::guard>, "a temporary guard would release before the body of an if");
+static_assert(!std::is_copy_constructible_v<guard> && !std::is_copy_assignable_v<guard>);
+static_assert(std::is_nothrow_move_constructible_v<guard> && std::is_nothrow_move_assignable_v<guard>);
+static_assert(!std::is_constructible_v<bool, guard>, "a temporary guard would release before the body of an if");
 
 template <class Lock>
-class Primitive : public basic_fixture {
+class Primitive : public core_fixture {
 protected:
-    [[nodiscard]] static Lock make_on(basic::connection& through, const basic::lock_options& options = {},
+    [[nodiscard]] static Lock make_on(connection& through, const lock_options& options = {},
                                       const std::string& name = "thing") {
-        if constexpr (std::is_same_v<Lock, basic::naive_lock>) return {through, name, {.poll = options.poll}};
+        if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
         else if constexpr (is_lock) return {through, name, options};
         else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
     }
@@ -23,25 +23,25 @@ protected:
     /// Matches the command whose reply tells the next attempt that it has succeeded.
     [[nodiscard]] static command_match grant() {
         if (is_atomic_semaphore) return matching_regex("ZCOUNT");
-        return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, basic::clock_semaphore> ? 1 : 2, "EXEC");
+        return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, clock_semaphore> ? 1 : 2, "EXEC");
     }
 
     [[nodiscard]] bool is_free() { return raw.exists(lock.main_key()) + raw.exists("thing:owner") == 0; }
 
-    static constexpr bool is_lock = std::is_constructible_v<Lock, basic::connection&, std::string>;
-    static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, basic::atomic_semaphore>;
+    static constexpr bool is_lock = std::is_constructible_v<Lock, connection&, std::string>;
+    static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, atomic_semaphore>;
     const Lock lock = make_on(proxied), rival = make_on(redis);
     const std::string quoted_key = '"' + lock.main_key() + '"';
 };
-using all_primitives = ::testing::Types<basic::naive_lock, basic::timeout_lock, basic::px_lock, basic::clock_semaphore,
-                                        basic::fair_semaphore, basic::guarded_semaphore, basic::atomic_semaphore>;
+using all_primitives = ::testing::Types<naive_lock, timeout_lock, px_lock, clock_semaphore, fair_semaphore,
+                                        guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(Primitive, all_primitives);
 
 TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
     const auto context = plain_context(this->server.tcp());
-    basic::connection borrowed{basic::context_adapter{*context}};
+    connection borrowed{context_adapter{*context}};
     context_pool pool{this->server.tcp(), 2};
-    basic::connection pooled{pool.adapter()};
+    connection pooled{pool.adapter()};
     for (auto* const through : {&this->proxied, &borrowed, &pooled}) {
         {
             auto held = this->make_on(*through).try_acquire();
@@ -54,7 +54,7 @@ TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
 
 TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
     context_pool pool{this->server.tcp(), 2};
-    basic::connection pooled{pool.adapter()};
+    connection pooled{pool.adapter()};
     for (auto* const through : {&this->redis, &pooled}) {
         const auto shared = this->make_on(*through);
         through->command({"SET", "count", "0"});
@@ -67,14 +67,14 @@ TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
         });
         EXPECT_TRUE(this->is_free());
         const bool has_known_race =
-            std::is_same_v<TypeParam, basic::clock_semaphore> || std::is_same_v<TypeParam, basic::fair_semaphore>;
+            std::is_same_v<TypeParam, clock_semaphore> || std::is_same_v<TypeParam, fair_semaphore>;
         if (has_known_race) continue;
         EXPECT_EQ(this->raw.get("count"), "30");
     }
 }
 
 TYPED_TEST(Primitive, WorksThroughAClientThatResendsEveryCommand) {
-    basic::connection resending{basic::function_adapter([&](const auto& command, auto) {
+    connection resending{function_adapter([&](const auto& command, auto) {
         return this->redis.pipeline({command, command}).back();
     })};
     auto held = this->make_on(resending).try_acquire();
@@ -176,13 +176,13 @@ TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
 }
 
 TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
-    basic::connection impatient{options_for(this->server.tcp(), 500ms)};
+    connection impatient{options_for(this->server.tcp(), 500ms)};
     this->make_on(impatient).acquire().release();
     const auto silence = frozen(this->server);
     const auto failure = error_of([&] { return this->make_on(impatient).acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
-    const bool starts_with_a_read = std::is_same_v<TypeParam, basic::guarded_semaphore>;
+    const bool starts_with_a_read = std::is_same_v<TypeParam, guarded_semaphore>;
     EXPECT_EQ(failure.in_doubt(), !starts_with_a_read);
 }
 
@@ -204,11 +204,11 @@ TYPED_TEST(Primitive, ReconnectsIfAnIdleConnectionWasClosed) {
 }
 
 TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
-    basic::connection own{options_for(this->proxy.where(), 500ms)};
+    connection own{options_for(this->proxy.where(), 500ms)};
     const auto drop_silently = [&] { this->proxy.black_hole(direction::to_server, this->proxy.connections_seen()); };
     this->make_on(own).acquire().release();
     drop_silently();
-    if (std::is_same_v<TypeParam, basic::naive_lock>) {  // Its SETNX could still arrive, and would never expire.
+    if (std::is_same_v<TypeParam, naive_lock>) {  // Its SETNX could still arrive, and would never expire.
         EXPECT_TRUE(error_of([&] { return this->make_on(own).try_acquire(); }).in_doubt());
     }
     auto held = this->make_on(own).try_acquire();
@@ -248,7 +248,7 @@ TYPED_TEST(Primitive, IsNotBusyBecauseOfItsOwnUnconfirmedRelease) {
 
 TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
     const auto context = plain_context(this->proxy.where());
-    basic::connection borrowed{basic::context_adapter{*context}};
+    connection borrowed{context_adapter{*context}};
     this->proxy.swallow_reply(this->grant());
     EXPECT_TRUE(error_of([&] { return this->make_on(borrowed).try_acquire(); }).in_doubt());
     EXPECT_FALSE(this->is_free());
@@ -257,7 +257,7 @@ TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
 
 TYPED_TEST(Primitive, IsNotAcquiredWithoutPermissionToRelease) {
     const acl_user user{this->server, "no-eval", {"~*", "+@all", "-eval"}};
-    basic::connection limited{{.port = this->server.port(), .user = "no-eval", .password = user.password()}};
+    connection limited{{.port = this->server.port(), .user = "no-eval", .password = user.password()}};
     EXPECT_TRUE(fails_with(errc::no_permission, this->quoted_key, [&] { return this->make_on(limited).acquire(); }));
     EXPECT_THAT(this->raw.keys(), IsEmpty());
 }
@@ -278,15 +278,15 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
         };
         const fake_server fake{
             [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};
-        basic::connection confused{options_for(fake.where())};
+        connection confused{options_for(fake.where())};
         EXPECT_TRUE(fails_with(errc::protocol, [&] { return this->make_on(confused).try_acquire(); })) << bytes;
     }
 }
 
 template <class Lock>
 class Lease : public Primitive<Lock> {};
-using with_ttl = ::testing::Types<basic::timeout_lock, basic::px_lock, basic::clock_semaphore, basic::fair_semaphore,
-                                  basic::guarded_semaphore, basic::atomic_semaphore>;
+using with_ttl =
+    ::testing::Types<timeout_lock, px_lock, clock_semaphore, fair_semaphore, guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(Lease, with_ttl);
 
 TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
@@ -301,7 +301,7 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
 
 // The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
 TYPED_TEST(Lease, LeavesAMarginAndAnAllowanceForDrift) {
-    const auto expect_lease_of = [&](milliseconds expected, const basic::lock_options& options) {
+    const auto expect_lease_of = [&](milliseconds expected, const lock_options& options) {
         const auto before = clock::now();
         const auto held = this->make_on(this->redis, options).acquire();
         EXPECT_GT(held.safe_until(), before + expected - 1s);
@@ -340,7 +340,7 @@ TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
 }
 
 TYPED_TEST(Lease, IsRequestedAgainIfConnectingHasUsedItUp) {
-    basic::connection slow{[&] {
+    connection slow{[&] {
         std::this_thread::sleep_for(600ms);
         return plain_context(this->proxy.where()).release();
     }};
@@ -366,13 +366,13 @@ TYPED_TEST(Lease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {
 }
 
 TYPED_TEST(Lease, RejectsBadDurations) {
-    const std::vector<basic::lock_options> bad{
+    const std::vector<lock_options> bad{
         {0ms}, {1ms}, {milliseconds::max()}, {.margin = -1ms}, {.margin = 9'999ms}, {.margin = milliseconds::max()}};
     for (const auto& options : bad)
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
 }
 
-using BasicGuard = Primitive<basic::px_lock>;
+using BasicGuard = Primitive<px_lock>;
 
 TEST_F(BasicGuard, MovesItsLockAndReleasesTheOneItReplaces) {
     auto first = lock.acquire();
@@ -444,11 +444,11 @@ TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
 }
 
 #ifdef TRANCA_EXAMPLES
-using BasicExamples = basic_fixture;
+using BasicExamples = core_fixture;
 
 TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
     for (const std::string name : {"/first_lock", "/borrowed_context"}) {
-        auto held = basic::px_lock{redis, "invoices"}.acquire();
+        auto held = px_lock{redis, "invoices"}.acquire();
         auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
         EXPECT_EQ(example.wait(50ms), std::nullopt);
         held.release();

@@ -5,19 +5,14 @@
 namespace tranca::testing {
 namespace {
 
-using basic::atomic_semaphore;
-using basic::clock_semaphore;
-using basic::fair_semaphore;
-using basic::guarded_semaphore;
-
 constexpr milliseconds permit_ttl = 10s;
 
 template <class Semaphore>
-Semaphore make(basic::connection& redis, std::int64_t limit, basic::wall_clock now = {}) {
+Semaphore make(connection& redis, std::int64_t limit, wall_clock now = {}) {
     return Semaphore{redis, "thing", limit, {.ttl = permit_ttl, .now = std::move(now)}};
 }
 
-using Counter = basic_fixture;
+using Counter = core_fixture;
 
 // Scores are doubles, so two numbers above 2^53 could get the same one.
 TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
@@ -29,7 +24,7 @@ TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
 }
 
 template <class Semaphore>
-class Permit : public basic_fixture {
+class Permit : public core_fixture {
 protected:
     [[nodiscard]] Semaphore of(std::int64_t limit) { return make<Semaphore>(redis, limit, clock_at(0ms)); }
     [[nodiscard]] std::int64_t members() { return raw.checked_command({"ZCARD", "thing"}).integer; }
@@ -66,7 +61,7 @@ TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
 
 TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {
     const auto context = plain_context(this->server.tcp());
-    basic::connection borrowed{basic::context_adapter{*context}};
+    connection borrowed{context_adapter{*context}};
     ::freeReplyObject(::redisCommand(context.get(), "WATCH balance"));
     this->raw.set("balance", "changed");
     EXPECT_TRUE(fails_with(errc::try_again, "watching", [&] { return make<TypeParam>(borrowed, 1).try_acquire(); }));
@@ -123,7 +118,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
         link.hold(nth(step, any_command()));
         const shared_memory<std::atomic<bool>> over{false};
         child_process doomed{[&] {
-            basic::connection own{options_for(link.where())};
+            connection own{options_for(link.where())};
             const auto held = make<TypeParam>(own, 1).acquire();
             over->store(true);
             ::pause();
@@ -144,7 +139,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     }
 }
 
-using HelperLock = basic_fixture;
+using HelperLock = core_fixture;
 
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     const guarded_semaphore permits{proxied, "thing", 1};
@@ -170,7 +165,7 @@ TEST_F(HelperLock, AdmitsABurstOverASlowLink) {
     std::vector<std::future<bool>> callers;
     for (int i = 0; i < 16; ++i) {
         callers.push_back(std::async(std::launch::async, [&] {
-            basic::connection own{options_for(proxy.where())};
+            connection own{options_for(proxy.where())};
             return !guarded_semaphore{own, "thing", 100}.try_acquire().empty();
         }));
     }
@@ -189,7 +184,7 @@ TEST_F(HelperLock, IsNotTakenWhileTheSemaphoreIsFull) {
 TEST_F(HelperLock, IsNotTakenBecauseOfAnotherLocksUnconfirmedRelease) {
     const guarded_semaphore permits{proxied, "thing", 1};
     const auto held = permits.acquire();
-    auto other = basic::px_lock{proxied, "other"}.acquire();
+    auto other = px_lock{proxied, "other"}.acquire();
     const auto rejecting_writes = disk_error(server);
     other = {};
     proxy.forget_commands();
@@ -202,7 +197,7 @@ TEST_F(HelperLock, WorksWithinAKeyPattern) {
                         "app",
                         {"~app:*", "+eval", "+set", "+get", "+del", "+pexpire", "+multi", "+exec", "+zadd", "+zrank",
                          "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore", "+zcount"}};
-    basic::connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
+    connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
     const guarded_semaphore permits{limited, "app:calls", 1, {.now = clock_at(0ms)}, {.prefix = "app:lock:"}};
     const auto held = permits.acquire();
     proxy.forget_commands();
@@ -239,7 +234,7 @@ TEST_F(HelperLock, FailsAnAttemptWhosePermitExpiresDuringItsRelease) {
 }
 
 TEST_F(HelperLock, GivesASecondChanceIfThePermitExpiresDuringItsRelease) {
-    basic::connection own{options_for(proxy.where(), 1s)};
+    connection own{options_for(proxy.where(), 1s)};
     const guarded_semaphore permits{own, "thing", 1, {500ms}};
     permits.acquire().release();
     proxy.hold(matching_regex("^EVAL[^]* lock:thing"));
@@ -252,11 +247,11 @@ TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
 }
 
 TEST_F(HelperLock, RejectsBadOptions) {
-    for (const auto& bad : std::vector<basic::helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.prefix = ""}})
+    for (const auto& bad : std::vector<helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.prefix = ""}})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return guarded_semaphore{redis, "thing", 1, {}, bad}; }));
 }
 
-class AtomicSemaphore : public basic_fixture {
+class AtomicSemaphore : public core_fixture {
 protected:
     [[nodiscard]] atomic_semaphore with_ttl(milliseconds ttl) { return {proxied, "thing", 2, {ttl}}; }
 
@@ -302,7 +297,7 @@ TEST_F(AtomicSemaphore, NeedsOnlyTheDocumentedPermissions) {
                         "app",
                         {"~app:*", "+eval", "+time", "+pexpireat", "+zadd", "+zcount", "+zrange", "+zrem",
                          "+zremrangebyscore", "+zscore"}};
-    basic::connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
+    connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
     auto held = atomic_semaphore{limited, "thing", 1, {.prefix = "app:"}}.acquire();
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);

@@ -40,7 +40,7 @@ void expect_each_list_spelling_to_work(Guard held) {
     EXPECT_EQ(held.commit({{"DECRBY", "n", std::size_t{70}}})[0].integer(), 2'000);
 }
 
-inline void expect_each_spelling_to_work(basic::connection& redis) {
+inline void expect_each_spelling_to_work(tranca::connection& redis) {
     const std::vector<std::string> strings{"INCR", "k"};
     arguments appended{"INCRBY"};
     appended.push_back("k"sv);
@@ -58,7 +58,7 @@ inline void expect_each_spelling_to_work(basic::connection& redis) {
     EXPECT_EQ(redis.command({"INCR", string_class{}}).integer(), 17);
     const char* const unset = nullptr;
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({"GET", unset}); }));
-    expect_each_list_spelling_to_work(basic::px_lock{redis, "thing"}.acquire());
+    expect_each_list_spelling_to_work(px_lock{redis, "thing"}.acquire());
 }
 
 }  // namespace tranca::testing

@@ -34,7 +34,7 @@ inline auto tls_factory(const std::string& host, int port, const std::string& pa
         if (redisInitiateSSL(context.get(), session.get()) != REDIS_OK) return context.release();
         static_cast<void>(session.release());  // The context owns it now.
 
-        const tranca::basic::reply login{
+        const tranca::reply login{
             static_cast<redisReply*>(redisCommand(context.get(), "AUTH %b", password.data(), password.size()))};
         if (login.is_error()) throw tranca::error{tranca::errc::authentication, "the server has rejected the password"};
         return context.release();

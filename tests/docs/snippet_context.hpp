@@ -22,8 +22,8 @@ struct snippet_context {
     std::string host = "127.0.0.1";
     std::string password;
     std::string url = "redis://" + host + ":" + std::to_string(port);
-    tranca::client redis{url};
-    tranca::basic::connection connection{host, port};
+    tranca::managed::client redis{url};
+    tranca::connection connection{host, port};
 };
 
 inline std::map<std::string, void (*)(int port)> snippets;

@@ -2,7 +2,7 @@
 include(consumer.cmake)
 
 add_custom_target(installed_targets ALL)
-add_dependencies(installed_targets tranca)
+add_dependencies(installed_targets tranca_managed)
 if(TARGET virtual_time)
   add_dependencies(installed_targets virtual_time)
 endif()

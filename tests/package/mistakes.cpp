@@ -4,19 +4,20 @@
 #include <tranca/managed.hpp>
 #include <tranca/tranca.hpp>
 
-void work(const tranca::client& redis, const tranca::mutex& lock) {
+void work(const tranca::managed::client& redis, const tranca::managed::mutex& lock) {
     if (lock.try_acquire()) return;
     const std::lock_guard held{lock};
-    const tranca::mutex other{redis, "other", {.lease = {.ttl = 10}}};
-    const tranca::mutex orphan{tranca::client{"redis://localhost"}, "orphan"};
+    const tranca::managed::mutex other{redis, "other", {.lease = {.ttl = 10}}};
+    const tranca::managed::mutex orphan{tranca::managed::client{"redis://localhost"}, "orphan"};
 }
 
-std::string take(const tranca::basic::px_lock& lock) { return lock.acquire().owner_token(); }
+std::string take(const tranca::px_lock& lock) { return lock.acquire().owner_token(); }
 
 #if __has_include(<asio.hpp>)
 #include <tranca/managed/asio.hpp>
 
-void wait(const tranca::mutex& lock) {
-    tranca::async_acquire(lock, std::chrono::seconds{5}, [](std::exception_ptr, tranca::async::guard) {});
+void wait(const tranca::managed::mutex& lock) {
+    tranca::managed::async_acquire(lock, std::chrono::seconds{5},
+                                   [](std::exception_ptr, tranca::managed::async::guard) {});
 }
 #endif

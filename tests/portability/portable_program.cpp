@@ -22,15 +22,15 @@
 namespace {
 
 using namespace std::chrono_literals;
-using tranca::client;
-using tranca::guard;
-using tranca::mutex;
+using tranca::managed::client;
+using tranca::managed::guard;
+using tranca::managed::mutex;
 using steady = std::chrono::steady_clock;
 
 constexpr auto generous_timeout = 20s;
 
 // With this TTL a waiter retries only after 3 s, and nothing expires during a scenario.
-constexpr tranca::lease_options long_lease{.ttl = 60s};
+constexpr tranca::managed::lease_options long_lease{.ttl = 60s};
 
 std::string url;
 
@@ -168,7 +168,7 @@ void stop_token() {
 // Exercises the platform's wait primitive, on which threads sleep while the I/O thread polls.
 void threads() {
     client redis{url};
-    const tranca::semaphore permit{redis, "thing", 1};
+    const tranca::managed::semaphore permit{redis, "thing", 1};
     std::vector<std::jthread> workers;
     for (int i = 0; i < 4; ++i)
         workers.emplace_back([&] {
@@ -183,10 +183,11 @@ void threads() {
 void async() {
     client redis{url}, other{url};
     guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
-    tranca::async::event_queue events;
-    tranca::async::guard granted;
-    tranca::async::acquire(mutex{other, "thing"}, generous_timeout, events.executor(),
-                           [&](std::exception_ptr, tranca::async::guard result) { granted = std::move(result); });
+    tranca::managed::async::event_queue events;
+    tranca::managed::async::guard granted;
+    tranca::managed::async::acquire(
+        mutex{other, "thing"}, generous_timeout, events.executor(),
+        [&](std::exception_ptr, tranca::managed::async::guard result) { granted = std::move(result); });
     REQUIRE(eventually([&] { return has_waiter(redis); }));
     REQUIRE(!is_readable(events.descriptor(), 0ms));
     held.release();
@@ -197,8 +198,8 @@ void async() {
 }
 
 void basic_tier() {
-    using namespace tranca::basic;
-    const auto where = tranca::endpoint::parse(url);
+    using namespace tranca;
+    const auto where = tranca::managed::endpoint::parse(url);
     connection redis{
         {.host = where.host, .port = where.port, .unix_socket = where.path, .command_timeout = generous_timeout}};
     const auto check = [](const acquirable& lock) {

@@ -10,27 +10,25 @@
 namespace tranca::testing {
 namespace {
 
-using primitive_list = std::vector<std::shared_ptr<basic::acquirable>>;
+using primitive_list = std::vector<std::shared_ptr<acquirable>>;
 
-[[nodiscard]] primitive_list single_key_primitives(basic::connection& redis, const std::string& tag) {
-    return {std::make_shared<basic::naive_lock>(redis, tag + "naive"),
-            std::make_shared<basic::timeout_lock>(redis, tag + "timeout"),
-            std::make_shared<basic::px_lock>(redis, tag + "px"),
-            std::make_shared<basic::clock_semaphore>(redis, tag + "clock", 1),
-            std::make_shared<basic::atomic_semaphore>(redis, tag + "atomic", 1)};
+[[nodiscard]] primitive_list single_key_primitives(connection& redis, const std::string& tag) {
+    return {std::make_shared<naive_lock>(redis, tag + "naive"), std::make_shared<timeout_lock>(redis, tag + "timeout"),
+            std::make_shared<px_lock>(redis, tag + "px"), std::make_shared<clock_semaphore>(redis, tag + "clock", 1),
+            std::make_shared<atomic_semaphore>(redis, tag + "atomic", 1)};
 }
 
-[[nodiscard]] primitive_list all_primitives(basic::connection& redis, const std::string& tag) {
+[[nodiscard]] primitive_list all_primitives(connection& redis, const std::string& tag) {
     auto all = single_key_primitives(redis, tag);
-    all.push_back(std::make_shared<basic::fair_semaphore>(redis, tag + "fair", 1));
-    all.push_back(std::make_shared<basic::guarded_semaphore>(redis, tag + "guarded", 1));
+    all.push_back(std::make_shared<fair_semaphore>(redis, tag + "fair", 1));
+    all.push_back(std::make_shared<guarded_semaphore>(redis, tag + "guarded", 1));
     return all;
 }
 
 /// Acquires each primitive, calls `while_held`, and checks that the locks still exclude, extend and release.
 void expect_working(
     const primitive_list& primitives, const std::function<void()>& while_held = [] {}) {
-    std::vector<basic::guard> guards;
+    std::vector<guard> guards;
     for (const auto& each : primitives)
         guards.push_back(each->try_acquire());
     while_held();
@@ -51,11 +49,11 @@ void expect_working(
     return options;
 }
 
-class OneServer : public basic_fixture {
+class OneServer : public core_fixture {
 protected:
     const std::shared_ptr<sw::redis::Redis> theirs =
         std::make_shared<sw::redis::Redis>(options_for_port(proxy.where().port));
-    basic::connection adapted{basic::redis_plus_plus_adapter(*theirs)};
+    connection adapted{redis_plus_plus_adapter(*theirs)};
 };
 
 TEST_F(OneServer, RunsAllPrimitivesDespiteAClosedConnection) {
@@ -64,8 +62,8 @@ TEST_F(OneServer, RunsAllPrimitivesDespiteAClosedConnection) {
 
 TEST_F(OneServer, ReleasesAlthoughTheWholePoolIsStale) {
     sw::redis::Redis pool{options_for_port(proxy.where().port), {.size = 8}};
-    basic::connection pooled{basic::redis_plus_plus_adapter(pool)};
-    const basic::px_lock lock{pooled, "thing"};
+    connection pooled{redis_plus_plus_adapter(pool)};
+    const px_lock lock{pooled, "thing"};
     const auto use_all_connections = [&] { run_on_threads(8, [&] { pooled.command({"BLPOP", "empty", "0.3"}); }); };
     auto held = lock.acquire();
     use_all_connections();
@@ -84,7 +82,7 @@ TEST_F(OneServer, IsRejectedAfterFork) {
 }
 
 TEST_F(OneServer, SharesALockWithRedMutex) {
-    const basic::px_lock ours{adapted, "thing"};
+    const px_lock ours{adapted, "thing"};
     sw::redis::RedMutex old{theirs, "lock:thing"};
     auto held = ours.acquire();
     EXPECT_FALSE(old.try_lock());
@@ -115,8 +113,8 @@ TEST_F(Sentinel, KeepsALockAcrossAFailover) {
         sentinels.nodes.emplace_back("127.0.0.1", set.sentinel_port(i));
     sw::redis::Redis theirs{std::make_shared<sw::redis::Sentinel>(sentinels), std::string{sentinel_set::name},
                             sw::redis::Role::MASTER, options_for_port(0)};
-    basic::connection adapted{basic::redis_plus_plus_adapter(theirs)};
-    expect_working({std::make_shared<basic::px_lock>(adapted, "thing", basic::lock_options{5min})}, [&] {
+    connection adapted{redis_plus_plus_adapter(theirs)};
+    expect_working({std::make_shared<px_lock>(adapted, "thing", lock_options{5min})}, [&] {
         set.wait_in_sync();
         set.enable_failure_detection();
         const auto old = set.master_port();
@@ -124,13 +122,13 @@ TEST_F(Sentinel, KeepsALockAcrossAFailover) {
         set.wait_for_another_master(old);
     });
     expect_working(all_primitives(adapted, ""));
-    EXPECT_EQ(basic::px_lock(adapted, "thing").acquire().commit({{"INCR", "a"}})[0].integer(), 1);
+    EXPECT_EQ(px_lock(adapted, "thing").acquire().commit({{"INCR", "a"}})[0].integer(), 1);
 }
 
 class Cluster : public slot_fixture {
 protected:
     sw::redis::RedisCluster theirs{options_for_port(from->port())};
-    basic::connection adapted{basic::redis_plus_plus_adapter(theirs)};
+    connection adapted{redis_plus_plus_adapter(theirs)};
 };
 
 TEST_F(Cluster, RoutesEachCommandToItsNode) {
@@ -140,7 +138,7 @@ TEST_F(Cluster, RoutesEachCommandToItsNode) {
 }
 
 TEST_F(Cluster, ExplainsAMissingHashTag) {
-    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return basic::fair_semaphore(adapted, "a", 1).acquire(); }));
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return fair_semaphore(adapted, "a", 1).acquire(); }));
 }
 
 TEST_F(Cluster, KeepsSingleKeyPrimitivesAvailableDuringAMigration) {
@@ -167,7 +165,7 @@ TEST_F(Cluster, WaitsWhileAMigrationSplitsTheKeysOfASemaphore) {
 
 TEST_F(Cluster, CommitsOnceAcrossAMigration) {
     adapted.command({"SET", name, "0"});
-    auto held = basic::px_lock{adapted, name}.acquire();
+    auto held = px_lock{adapted, name}.acquire();
     EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return held.commit({{"INCR", name_at(1)}}); }));
     set.begin_move(slot, *from, *to);
     EXPECT_TRUE(fails_with(errc::try_again, [&] { return held.commit({{"DEL", name}, {"INCR", name}}); }));

@@ -14,7 +14,7 @@ std::vector<connection_kind> connection_kinds() {
         options.db = std::stoi(contract_database);
         options.connect_timeout = options.socket_timeout = timeout;
         const auto client = std::make_shared<sw::redis::Redis>(options, sw::redis::ConnectionPoolOptions{.size = 8});
-        return connection_on(client, basic::redis_plus_plus_adapter<sw::redis::Redis>);
+        return connection_on(client, redis_plus_plus_adapter<sw::redis::Redis>);
     };
     return {{.name = "redis_plus_plus", .connect = connect, .has_contexts = false, .can_reconnect = true}};
 }

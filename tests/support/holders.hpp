@@ -25,7 +25,7 @@ enum class mode { exclusive, counted, shared };  // A counted hold uses permits 
 /// Describes what a client believes it holds.
 struct held_lock {
     std::vector<std::string> names{"thing"};
-    testing::mode mode = testing::mode::exclusive;
+    tranca::testing::mode mode = tranca::testing::mode::exclusive;
     std::int64_t weight = 1;
     std::vector<std::int64_t> permit_numbers{};
 };

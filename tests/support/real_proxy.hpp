@@ -2,7 +2,7 @@
 //
 //     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
 //     const auto proxy = real_proxy::twemproxy({first.tcp(), second.tcp()});
-//     tranca::client redis{proxy.url()};
+//     tranca::managed::client redis{proxy.url()};
 //
 // The proxy is ready for connections when the factory function returns, and the destructor kills it.
 #pragma once

@@ -1,7 +1,7 @@
 // Runs a private redis-server process that listens on a Unix socket and a loopback port.
 //
 //     redis_server server;                                    // or {{.password = "secret"}}
-//     tranca::client redis{server.url()};
+//     tranca::managed::client redis{server.url()};
 //     server.freeze();
 //
 // The server is ready when the constructor returns. The destructor kills it and removes its directory, but if the test

@@ -1,4 +1,4 @@
-// The application's own C++17 interface to tranca::mutex.
+// The application's own C++17 interface to tranca::managed::mutex.
 #pragma once
 
 #include <chrono>

@@ -10,7 +10,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Lends the application's blocking context to a connection, and does not free it.
 ///
@@ -18,8 +17,8 @@ namespace basic {
 /// #include <tranca/adapters/context.hpp>
 ///
 /// const std::unique_ptr<redisContext, decltype(&redisFree)> context{redisConnect(host.c_str(), port), redisFree};
-/// tranca::basic::connection borrowed{tranca::basic::context_adapter{context.get()}};
-/// const auto held = tranca::basic::px_lock{borrowed, "invoices"}.acquire();
+/// tranca::connection borrowed{tranca::context_adapter{context.get()}};
+/// const auto held = tranca::px_lock{borrowed, "invoices"}.acquire();
 /// @endcode
 ///
 /// Requests use the context's timeout, or wait up to 30 seconds for a reply if it has none. Read the replies to your own
@@ -66,6 +65,5 @@ private:
     std::shared_ptr<detail::borrowed_context> borrowed_;  // Never null, because a move copies it.
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

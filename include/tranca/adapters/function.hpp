@@ -15,7 +15,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Runs one command through the application's client, and returns its reply.
 ///
@@ -52,6 +51,5 @@ enum class delivery {
     return adapter{std::make_shared<detail::forwarding_session>(std::move(run), may_resend, is_thread_safe)};
 }
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -11,7 +11,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Adapts a pool of blocking hiredis contexts that lends them through RAII handles.
 ///
@@ -50,6 +49,5 @@ template <class Take, class GiveBack>
     return pool_adapter(borrow, threads);
 }
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

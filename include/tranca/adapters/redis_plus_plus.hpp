@@ -12,7 +12,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Adapts a client of redis-plus-plus, whose pool, TLS, Sentinel and Cluster support then apply to the locks.
 ///
@@ -33,6 +32,5 @@ template <class Client>
     return function_adapter(run, delivery::at_most_once, thread_safety::thread_safe);
 }
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

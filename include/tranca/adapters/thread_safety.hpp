@@ -7,7 +7,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Tells an adapter whether the application's pool or client may be used by several threads at once. An adapter never
 /// serializes its calls, so do not share a single-threaded one among your own threads.
@@ -16,6 +15,5 @@ enum class thread_safety {
     thread_safe,      ///< Any thread may make a request at any time.
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

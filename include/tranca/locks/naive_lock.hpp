@@ -12,7 +12,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
 ///
@@ -39,6 +38,5 @@ private:
     }
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -13,18 +13,17 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
 /// it can share a key with any other client that follows the same pattern.
 ///
 /// @code
-/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// const tranca::px_lock invoices{connection, "invoices", {30s}};
 /// if (auto held = invoices.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
 /// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
-/// guard::commit() fixes this for data in the same Redis. For other data, tranca::mutex has a fencing token, by which
+/// guard::commit() fixes this for data in the same Redis. For other data, tranca::managed::mutex has a fencing token, by which
 /// the resource can reject that write.
 ///
 /// Threads may share an object of this class.
@@ -45,7 +44,7 @@ public:
     /// Returns a handle to the same lock whose acquire also runs `reads`, so that an update takes two round trips.
     ///
     /// @code
-    /// const tranca::basic::px_lock invoices{connection, "invoices"};
+    /// const tranca::px_lock invoices{connection, "invoices"};
     /// auto held = invoices.reading({{"GET", "invoices:last"}}).acquire();
     /// const auto last = held.replies()[0];
     /// held.commit({{"SET", "invoices:last", last.is_nil() ? 1 : std::stoi(last.text()) + 1}});
@@ -80,6 +79,5 @@ private:
     command_list reads_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

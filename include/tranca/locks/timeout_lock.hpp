@@ -12,7 +12,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
 ///
@@ -48,6 +47,5 @@ private:
     std::string ttl_ms_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

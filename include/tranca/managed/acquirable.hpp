@@ -10,13 +10,13 @@
 #include <stop_token>
 #include <utility>
 
-#include <tranca/managed/command.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/command.hpp>
 #include <tranca/managed/guard.hpp>
 #include <tranca/managed/inspect.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 class lock;
@@ -25,8 +25,8 @@ class lock;
 /// The base class of all locks and semaphores of the client tier.
 ///
 /// @code
-/// const tranca::mutex invoices{redis, "invoices"};
-/// if (tranca::guard held = invoices.try_acquire_for(5s)) do_work();  // Skipped if the lock stays busy for 5 s.
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// if (tranca::managed::guard held = invoices.try_acquire_for(5s)) do_work();  // Skipped if the lock stays busy for 5 s.
 /// @endcode
 ///
 /// A busy lock is reported as an empty guard, whereas a failure throws an error that names the key. A wait continues
@@ -119,16 +119,16 @@ public:
     [[nodiscard]] const key& main_key() const noexcept;
 
     /// Deleted because std::lock_guard and similar types need the lockable adapter.
-    void lock() const = delete;  // Wrap the lock in a tranca::lockable.
+    void lock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
 
     /// Deleted in favor of guard::release() and lockable::unlock().
-    void unlock() const = delete;  // Wrap the lock in a tranca::lockable.
+    void unlock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
 
     /// Deleted in favor of try_acquire() and lockable::try_lock().
-    bool try_lock() const = delete;  // Wrap the lock in a tranca::lockable.
+    bool try_lock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
 
     /// Deleted because std::shared_lock needs the lockable adapter.
-    void lock_shared() const = delete;  // Wrap the lock in a tranca::lockable.
+    void lock_shared() const = delete;  // Wrap the lock in a tranca::managed::lockable.
 
 protected:
     /// @cond INTERNAL
@@ -142,4 +142,4 @@ private:
     std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

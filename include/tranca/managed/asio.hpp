@@ -25,23 +25,23 @@
 #include <unordered_map>
 #include <utility>
 
-#include <tranca/managed/async.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/async.hpp>
 
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
-namespace tranca::inline TRANCA_ABI::detail::net {
+namespace tranca::inline TRANCA_ABI::managed::detail::net {
 using namespace ::asio;
 }
 #else
 #include <boost/asio.hpp>
-namespace tranca::inline TRANCA_ABI::detail::net {
+namespace tranca::inline TRANCA_ABI::managed::detail::net {
 using namespace ::boost::asio;
 using ::boost::system::system_error;
-}  // namespace tranca::inline TRANCA_ABI::detail::net
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::net
 #endif
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 
@@ -160,16 +160,16 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
 /// #include <tranca/managed/asio.hpp>
 ///
 /// asio::io_context loop;
-/// const tranca::mutex invoices{redis, "invoices"};
-/// const auto on_acquired = [](std::exception_ptr failure, tranca::async::guard held) {
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// const auto on_acquired = [](std::exception_ptr failure, tranca::managed::async::guard held) {
 ///     if (failure) std::rethrow_exception(failure);
 ///     if (held) do_work();
 /// };
-/// tranca::async_acquire(invoices, 5s, asio::bind_executor(loop, on_acquired));
+/// tranca::managed::async_acquire(invoices, 5s, asio::bind_executor(loop, on_acquired));
 /// loop.run();
 /// @endcode
 ///
-/// The completion signature is `void(std::exception_ptr, tranca::async::guard)`. An empty guard without an exception
+/// The completion signature is `void(std::exception_ptr, tranca::managed::async::guard)`. An empty guard without an exception
 /// means that the lock stayed busy until the timeout. A cancellation of any type completes the operation with a
 /// `system_error` for `operation_aborted`, and releases the lock if it has been granted in the meantime.
 ///
@@ -232,12 +232,12 @@ net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_
 /// #include <tranca/managed/asio.hpp>
 ///
 /// asio::io_context loop;
-/// const tranca::mutex invoices{redis, "invoices"};
-/// const auto body = [](tranca::async::guard& held) -> asio::awaitable<void> {
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// const auto body = [](tranca::managed::async::guard& held) -> asio::awaitable<void> {
 ///     write_to_storage(held.fence().value());
 ///     co_return;
 /// };
-/// auto done = asio::co_spawn(loop, tranca::async_with(invoices, 5s, body), asio::use_future);
+/// auto done = asio::co_spawn(loop, tranca::managed::async_with(invoices, 5s, body), asio::use_future);
 /// loop.run();
 /// done.get();  // Rethrows a failure.
 /// @endcode
@@ -254,7 +254,7 @@ net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_
 ///
 /// @param primitive The lock or semaphore to acquire.
 /// @param wait The timeout for acquiring, as for async_acquire().
-/// @param body A coroutine that takes a `tranca::async::guard&`. It runs on a strand.
+/// @param body A coroutine that takes a `tranca::managed::async::guard&`. It runs on a strand.
 /// @return true if the body ran, or false if the lock stayed busy until the timeout.
 /// @throws lease_lost if the lease is lost before the body finishes. Otherwise, exceptions from the body propagate.
 /// @throws error if acquiring fails.
@@ -293,4 +293,4 @@ void async_with(const recursive_mutex&, timespan, auto&&) = delete;
 
 #endif  // coroutines
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -20,9 +20,9 @@
 /// @code
 /// #include <poll.h>
 ///
-/// const tranca::mutex invoices{redis, "invoices"};
-/// tranca::async::event_queue events;
-/// tranca::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, tranca::async::guard held) {
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// tranca::managed::async::event_queue events;
+/// tranca::managed::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, tranca::managed::async::guard held) {
 ///     if (failure) std::rethrow_exception(failure);
 ///     if (held) do_work();
 /// });
@@ -38,7 +38,7 @@
 /// The client's destructor posts all pending completions, except those of acquires and repeated releases that start
 /// after destruction has begun. It also waits for up to endpoint::command_timeout until background releases have been
 /// sent. Destroy guards before their client, because a guard that outlives it has to block in the same way.
-namespace tranca::inline TRANCA_ABI::async {
+namespace tranca::inline TRANCA_ABI::managed::async {
 
 /// A function that schedules its argument on the application's event loop.
 ///
@@ -49,14 +49,15 @@ using executor = std::function<void(std::function<void()>)>;
 
 /// A guard whose destructor does not block, because the client's I/O thread sends the release.
 ///
-/// The accessors and the thread safety are those of tranca::guard.
-class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard : private tranca::guard {
+/// The accessors and the thread safety are those of tranca::managed::guard.
+class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard
+    : private tranca::managed::guard {
 public:
     /// Creates an empty guard.
     guard() noexcept = default;
 
     /// Takes over the lock of a blocking guard, without contacting Redis.
-    explicit guard(tranca::guard held) noexcept : tranca::guard(std::move(held)) {}
+    explicit guard(tranca::managed::guard held) noexcept : tranca::managed::guard(std::move(held)) {}
 
     /// Takes over the lock of another guard, which becomes empty.
     guard(guard &&) noexcept = default;
@@ -74,25 +75,25 @@ public:
     ~guard() { release(); }
 
     /// Returns whether the lock is held and its lease is still valid.
-    using tranca::guard::operator bool;
+    using tranca::managed::guard::operator bool;
 
     /// Returns true if the guard never acquired anything, or was moved from.
-    using tranca::guard::empty;
+    using tranca::managed::guard::empty;
 
     /// Returns the fencing token, if the lock has one.
-    using tranca::guard::fence;
+    using tranca::managed::guard::fence;
 
     /// Returns a stop token that is triggered when the lease is lost.
-    using tranca::guard::lost;
+    using tranca::managed::guard::lost;
 
     /// Returns the numbers of the permits of a numbered semaphore.
-    using tranca::guard::permit_numbers;
+    using tranca::managed::guard::permit_numbers;
 
     /// Returns the number of replicas that acknowledged the grant.
-    using tranca::guard::replicas;
+    using tranca::managed::guard::replicas;
 
     /// Returns the time at which the guard turns false unless the lease is renewed.
-    using tranca::guard::safe_until;
+    using tranca::managed::guard::safe_until;
 
     /// Releases the lock in the background. This blocks only if the client has been destroyed.
     void release() noexcept { release_in_background(); }
@@ -104,8 +105,8 @@ public:
     /// @throws error with errc::no_resources if the callback thread cannot be started. The lock is then still held.
     void release(executor where, std::function<void(release_result)> done);
 
-    /// Moves the lock into a tranca::guard, whose destructor may block. This does not contact Redis.
-    [[nodiscard]] tranca::guard to_blocking()&& noexcept { return std::move(*this); }
+    /// Moves the lock into a tranca::managed::guard, whose destructor may block. This does not contact Redis.
+    [[nodiscard]] tranca::managed::guard to_blocking()&& noexcept { return std::move(*this); }
 };
 
 /// The completion handler of acquire(). `failure` is null unless the operation failed. If it is null and the guard is
@@ -124,7 +125,7 @@ using completion = std::function<void(std::exception_ptr failure, guard held)>;
 TRANCA_API void acquire(const acquirable& primitive, timespan wait, executor where, completion done,
                         std::stop_token stop = {});
 
-/// Acquires a lock or semaphore in a coroutine, as in `co_await tranca::async::acquire(lock, 5s, executor)`.
+/// Acquires a lock or semaphore in a coroutine, as in `co_await tranca::managed::async::acquire(lock, 5s, executor)`.
 ///
 /// @param primitive The lock or semaphore to acquire.
 /// @param wait The timeout. Zero or less makes a single attempt, and `milliseconds::max()` waits indefinitely.
@@ -202,4 +203,4 @@ private:
     std::shared_ptr<state> state_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::async
+}  // namespace tranca::inline TRANCA_ABI::managed::async

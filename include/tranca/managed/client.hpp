@@ -13,13 +13,13 @@
 #include <string>
 #include <string_view>
 
+#include <tranca/error.hpp>
 #include <tranca/managed/command.hpp>
 #include <tranca/managed/endpoint.hpp>
-#include <tranca/error.hpp>
 #include <tranca/managed/events.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 class client_state;
@@ -40,8 +40,8 @@ struct credentials {
 /// Configures a client. Timeouts are part of the endpoint or its URL.
 ///
 /// @code
-/// const tranca::counters metrics;
-/// tranca::client monitored{url, {.on_event = metrics, .max_idle_connections = 4}};
+/// const tranca::managed::counters metrics;
+/// tranca::managed::client monitored{url, {.on_event = metrics, .max_idle_connections = 4}};
 /// @endcode
 struct client_options {
     /// Receives every event, including failures that cannot be thrown; see event and is_failure(). Once the client, its
@@ -71,10 +71,10 @@ struct client_options {
     /// The function is called for each new connection, on a separate thread and never concurrently. If it is slow or
     /// throws, the previous credentials are tried. Open connections are replaced without interruption after three
     /// quarters of the time until `expires_at`. A call may still be running after the client has been destroyed.
-    std::function<tranca::credentials()> credentials{};
+    std::function<tranca::managed::credentials()> credentials{};
 
     /// Provides rotating credentials in place of endpoint::sentinel_password, in the same way as `credentials`.
-    std::function<tranca::credentials()> sentinel_credentials{};
+    std::function<tranca::managed::credentials()> sentinel_credentials{};
 
     /// How many of this client's waiters may be queued on the server for one semaphore or shared_mutex. Further ones
     /// wait in this process, at no cost to Redis. Waits of up to ten seconds have a separate allowance
@@ -85,9 +85,9 @@ struct client_options {
 /// Manages the Redis connections and background threads that locks share. Most processes need only one client.
 ///
 /// @code
-/// tranca::client redis{url};  // For example, "redis://localhost:6379" or "redis-cluster://n1,n2,n3".
+/// tranca::managed::client redis{url};  // For example, "redis://localhost:6379" or "redis-cluster://n1,n2,n3".
 /// redis.command("PING");      // Optional, but detects a wrong address or password early.
-/// const tranca::mutex invoices{redis, "invoices"};
+/// const tranca::managed::mutex invoices{redis, "invoices"};
 /// @endcode
 ///
 /// **Connections.** The client connects on first use. All locks share two connections per server, one for requests and
@@ -201,4 +201,4 @@ private:
     std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

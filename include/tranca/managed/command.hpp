@@ -19,7 +19,7 @@
 
 struct redisReply;
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 class script;
@@ -30,7 +30,7 @@ class token;
 /// owner token. Any number of threads may read a key concurrently.
 ///
 /// @code
-/// const tranca::key name{"lock:invoices"};
+/// const tranca::managed::key name{"lock:invoices"};
 /// redis.command("PTTL", name);
 /// @endcode
 class TRANCA_API key {
@@ -44,6 +44,12 @@ public:
 
     /// Returns the key as it is stored in Redis.
     [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
+
+    /// Lets a key be an argument of a command.
+    template <std::same_as<tranca::detail::argument> Argument>
+    operator Argument() const {
+        return bytes_;
+    }
 
     /// Formats the key for messages, with unprintable bytes escaped and a length of at most 100 characters.
     [[nodiscard]] std::string printable() const;
@@ -64,7 +70,7 @@ concept request_argument = (std::convertible_to<const T&, std::string_view> && !
 /// One or more encoded Redis commands, whose arguments are binary-safe. This class is not thread-safe.
 ///
 /// @code
-/// tranca::request commands{"INCR", "visits"};
+/// tranca::managed::request commands{"INCR", "visits"};
 /// commands.add("PEXPIRE", "visits", 10'000);
 /// redis.transaction(commands);
 /// @endcode
@@ -182,7 +188,7 @@ private:
 /// Owns a reply from Redis. A reply is move-only, and any number of threads may read it concurrently.
 ///
 /// @code
-/// const tranca::reply value = redis.command("GET", "greeting");
+/// const tranca::managed::reply value = redis.command("GET", "greeting");
 /// if (!value.is_nil()) do_work(value.text());
 /// @endcode
 ///
@@ -221,4 +227,4 @@ private:
     std::unique_ptr<redisReply, hiredis_deleter> memory_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -15,7 +15,7 @@
 #include <tranca/managed/mutex.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
@@ -30,17 +30,17 @@ struct term {
 
 /// Configures an elector.
 struct elector_options {
-    std::string prefix = "lock:";  ///< The prefix that is prepended to the name to form the Redis key.
-    lease_options lease{};         ///< The TTL and the renewal schedule.
-    tranca::replicas replicas{};   ///< The replica acknowledgments that a new leader waits for.
+    std::string prefix = "lock:";          ///< The prefix that is prepended to the name to form the Redis key.
+    lease_options lease{};                 ///< The TTL and the renewal schedule.
+    tranca::managed::replicas replicas{};  ///< The replica acknowledgments that a new leader waits for.
 };
 
 /// Elects one leader at a time among all processes that call run() for the same name.
 ///
 /// @code
-/// const tranca::elector scheduler{redis, "scheduler", "10.0.0.7:8080"};
+/// const tranca::managed::elector scheduler{redis, "scheduler", "10.0.0.7:8080"};
 /// std::stop_source shutdown;
-/// scheduler.run(shutdown.get_token(), [](const tranca::term& current, const std::stop_token& over) {
+/// scheduler.run(shutdown.get_token(), [](const tranca::managed::term& current, const std::stop_token& over) {
 ///     for (int job = 0; job < 10 && !over.stop_requested(); ++job) do_work(job, current.number);
 /// });
 /// @endcode
@@ -57,7 +57,7 @@ struct elector_options {
 /// - After such data loss, or if the server's clock is set back, term numbers may fail to increase, and leader() may
 ///   not report the leader until its next term.
 ///
-/// The leader holds the tranca::mutex of the same name and publishes its address in a second key. That key expires
+/// The leader holds the tranca::managed::mutex of the same name and publishes its address in a second key. That key expires
 /// client_options::max_clock_setback after a resignation, but remains if the last leader crashed.
 ///
 /// This class is thread-safe.
@@ -126,4 +126,4 @@ private:
     std::string announcements_;  // The key of the stream in which leaders announce themselves.
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -14,7 +14,7 @@
 
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 /// Configures TLS. All files are in PEM format, and a new connection reloads them if they have changed.
 struct tls_options {
@@ -173,4 +173,4 @@ struct TRANCA_API endpoint {
     [[nodiscard]] std::string printable() const;
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

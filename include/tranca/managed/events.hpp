@@ -15,17 +15,17 @@
 
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 /// An event that a client reports to client_options::on_event. Its string views are valid only during that call.
 ///
 /// @code
 /// #include <iostream>
 ///
-/// const auto log_failures = [](const tranca::event& e) {
+/// const auto log_failures = [](const tranca::managed::event& e) {
 ///     if (is_failure(e.type)) std::cerr << to_string(e.type) << " " << e.key << ": " << e.detail << std::endl;
 /// };
-/// tranca::client monitored{url, {.on_event = log_failures}};
+/// tranca::managed::client monitored{url, {.on_event = log_failures}};
 /// @endcode
 ///
 /// Installing a handler does not change any request or result. Each event is reported at most once, never while the
@@ -99,8 +99,8 @@ struct event {
 /// @code
 /// #include <iostream>
 ///
-/// const tranca::counters metrics;
-/// tranca::client monitored{url, {.on_event = metrics}};
+/// const tranca::managed::counters metrics;
+/// tranca::managed::client monitored{url, {.on_event = metrics}};
 /// std::cout << metrics.prometheus();
 /// @endcode
 ///
@@ -157,4 +157,4 @@ private:
     std::vector<std::shared_ptr<group>> groups_;  // One per name, followed by one for all other keys.
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

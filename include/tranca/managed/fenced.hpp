@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
@@ -25,11 +25,11 @@ struct fenced_value {
 /// Writes a value, unless a holder with a newer fencing token has read or written it.
 ///
 /// @code
-/// const tranca::mutex invoices{redis, "invoices"};
-/// const tranca::guard held = invoices.acquire();
-/// const auto found = tranca::fenced_read(redis, "total", held.fence().value());
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// const tranca::managed::guard held = invoices.acquire();
+/// const auto found = tranca::managed::fenced_read(redis, "total", held.fence().value());
 /// const auto total = std::to_string(std::stoi(found.value.value_or("0")) + 1);
-/// if (found.refused || !tranca::fenced_write(redis, "total", held.fence().value(), total))
+/// if (found.refused || !tranca::managed::fenced_write(redis, "total", held.fence().value(), total))
 ///     throw tranca::lease_lost{"a newer holder has accessed the total"};
 /// @endcode
 ///
@@ -68,4 +68,4 @@ struct fenced_value {
 /// @throws error as fenced_write() does.
 [[nodiscard]] TRANCA_API fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence);
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -19,7 +19,7 @@
 #include <tranca/managed/options.hpp>
 #include <tranca/release_result.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 class lease;
@@ -29,8 +29,8 @@ struct scope_end;
 /// Holds a lock or a permit, and releases it at the end of the scope.
 ///
 /// @code
-/// const tranca::mutex invoices{redis, "invoices"};
-/// const tranca::guard held = invoices.acquire();
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// const tranca::managed::guard held = invoices.acquire();
 /// do_work();
 /// if (held) write_to_storage(held.fence().value());  // Once the lease is lost, the guard stays false.
 /// @endcode
@@ -123,8 +123,8 @@ public:
     /// crashes, other clients have to wait for that long.
     ///
     /// @code
-    /// const tranca::mutex invoices{redis, "invoices"};
-    /// tranca::guard held = invoices.acquire();
+    /// const tranca::managed::mutex invoices{redis, "invoices"};
+    /// tranca::managed::guard held = invoices.acquire();
     /// if (held.extend(10min)) do_work();
     /// @endcode
     ///
@@ -159,8 +159,8 @@ public:
     /// Runs commands as transaction() does, and releases the lock if all of them succeed.
     ///
     /// @code
-    /// const tranca::mutex stock{redis, "stock"};
-    /// tranca::guard held = stock.acquire();
+    /// const tranca::managed::mutex stock{redis, "stock"};
+    /// tranca::managed::guard held = stock.acquire();
     /// if (redis.command("SISMEMBER", "stock", "lamp").integer() == 1)
     ///     held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
     /// @endcode
@@ -202,11 +202,11 @@ public:
     /// Offers a mutex or semaphore permits to another process, without releasing them in between.
     ///
     /// @code
-    /// const tranca::mutex invoices{redis, "invoices"};
-    /// tranca::guard held = invoices.acquire();
+    /// const tranca::managed::mutex invoices{redis, "invoices"};
+    /// tranca::managed::guard held = invoices.acquire();
     /// const std::string offer = held.hand_off(1min);
     ///
-    /// if (tranca::guard adopted = invoices.adopt(offer)) do_work();  // Normally runs in another process.
+    /// if (tranca::managed::guard adopted = invoices.adopt(offer)) do_work();  // Normally runs in another process.
     /// @endcode
     ///
     /// The guard turns false before the request is sent, and none of its earlier requests can affect the lock
@@ -247,4 +247,4 @@ private:
     std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

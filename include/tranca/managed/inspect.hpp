@@ -6,7 +6,7 @@
 /// @code
 /// #include <iostream>
 ///
-/// for (const tranca::lock_state& lock : tranca::find_locks(redis))
+/// for (const tranca::managed::lock_state& lock : tranca::managed::find_locks(redis))
 ///     if (lock.never_expires()) std::cout << lock.name << std::endl;
 /// @endcode
 
@@ -22,12 +22,12 @@
 #include <tranca/managed/endpoint.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
 namespace detail {
-/// The default prefix of basic::atomic_semaphore, repeated here because the tiers do not include each other.
+/// The default prefix of atomic_semaphore, repeated here because the tiers do not include each other.
 inline constexpr const char* atomic_semaphore_prefix = "atomic-semaphore:";
 }  // namespace detail
 
@@ -76,12 +76,12 @@ struct lock_state {
     /// The type of primitive that a key represents.
     enum class kind {
         mutex,             ///< Any lock that is a string key, including those of other libraries.
-        semaphore,         ///< A tranca::semaphore.
-        shared_mutex,      ///< A tranca::shared_mutex.
-        atomic_semaphore,  ///< A basic::atomic_semaphore.
+        semaphore,         ///< A tranca::managed::semaphore.
+        shared_mutex,      ///< A tranca::managed::shared_mutex.
+        atomic_semaphore,  ///< A atomic_semaphore.
 
-        /// A key of a semaphore from *Redis in Action*: basic::clock_semaphore, basic::fair_semaphore or
-        /// basic::guarded_semaphore. These store neither their limit nor their TTL, so `holders` lists all entries,
+        /// A key of a semaphore from *Redis in Action*: clock_semaphore, fair_semaphore or
+        /// guarded_semaphore. These store neither their limit nor their TTL, so `holders` lists all entries,
         /// including expired ones. It is empty for the `:counter` key.
         book_semaphore,
     };
@@ -125,7 +125,7 @@ struct lock_state {
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis, std::string_view pattern);
 
 /// Lists the held locks and semaphores that use the default key prefixes, sorted by key. The keys of
-/// basic::atomic_semaphore are left out unless the ACL user may read all of them.
+/// atomic_semaphore are left out unless the ACL user may read all of them.
 /// @throws error if Redis is unavailable or rejects a command.
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis);
 
@@ -154,4 +154,4 @@ TRANCA_API bool force_release(const client& redis, const lock_state& lock, const
 /// @throws error if SUBSCRIBE, or PUBLISH from a script, fails for a channel of this library.
 TRANCA_API void check_notifications(const endpoint& server);
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

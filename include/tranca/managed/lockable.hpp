@@ -13,17 +13,17 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/managed/acquirable.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/acquirable.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class shared_mutex;
 
 /// Adapts a lock or semaphore for std::unique_lock and std::scoped_lock, and a shared_mutex also for std::shared_lock.
 ///
 /// @code
-/// tranca::lockable stock{tranca::mutex{redis, "stock"}};
+/// tranca::managed::lockable stock{tranca::managed::mutex{redis, "stock"}};
 /// const std::scoped_lock held{stock};
 /// do_work();
 /// stock.require();  // Throws lease_lost if the lease has ended.
@@ -37,7 +37,7 @@ class shared_mutex;
 ///
 /// **Limits**
 /// - `std::unique_lock::owns_lock()` stays true after the lease is lost, so use lost() or require() instead.
-/// - If coroutines or fibers share the object, unlock() may release the wrong lease. They should use a tranca::guard.
+/// - If coroutines or fibers share the object, unlock() may release the wrong lease. They should use a tranca::managed::guard.
 /// - Unless it wraps a recursive_mutex, the lock is not reentrant. Locking a mutex twice on one thread deadlocks, and
 ///   so does a std::scoped_lock over two adapters for the same mutex.
 /// - A std::scoped_lock over several adapters is slow under contention, because it relies on try_lock(), which fails
@@ -138,4 +138,4 @@ private:
     std::vector<holder> holders_;  // Ordered from newest to oldest.
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -13,26 +13,26 @@
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
 /// Acquires several mutexes together, either all or none, and without deadlock regardless of the order of the names.
 ///
 /// @code
-/// const tranca::multi_mutex both{redis, {"wallet:7", "wallet:9"}};
-/// const tranca::guard held = both.acquire();
+/// const tranca::managed::multi_mutex both{redis, {"wallet:7", "wallet:9"}};
+/// const tranca::managed::guard held = both.acquire();
 /// write_to_storage("wallet:7", held.fence("wallet:7").value());
 /// @endcode
 ///
 /// **Guarantees**
-/// - Each name is the tranca::mutex of that name, and the guard is lost as soon as any one of them is.
+/// - Each name is the tranca::managed::mutex of that name, and the guard is lost as soon as any one of them is.
 /// - Each name has its own fencing token. Do not combine them, because their maximum is not a valid fencing token.
 /// - If all names are free, acquiring takes one round trip, even in a Cluster.
 /// - A waiter queues for one name after another in sorted order, so it does not starve.
 ///
 /// **Limits**
-/// - The limits of tranca::mutex apply.
+/// - The limits of tranca::managed::mutex apply.
 /// - An unsuccessful caller may hold some of the names temporarily. A single attempt releases them immediately. A
 ///   waiter keeps those that sort before the one it is waiting for, initially for up to 500 ms, and twice as long each
 ///   time it starts over. The waiting thread renews them regardless of the lease options, so they expire after one TTL
@@ -64,4 +64,4 @@ public:
     multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

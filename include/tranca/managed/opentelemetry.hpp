@@ -19,7 +19,7 @@
 
 #include <tranca/managed/events.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 
@@ -124,7 +124,7 @@ private:
 /// @code
 /// #include <tranca/managed/opentelemetry.hpp>
 ///
-/// tranca::client monitored{url, {.on_event = tranca::report_to_opentelemetry()}};
+/// tranca::managed::client monitored{url, {.on_event = tranca::managed::report_to_opentelemetry()}};
 /// @endcode
 ///
 /// The handler uses the global providers that are installed at the time of this call. It performs no I/O itself, but
@@ -144,4 +144,4 @@ private:
                            std::make_shared<detail::opentelemetry_instruments>());
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

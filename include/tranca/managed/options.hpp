@@ -4,7 +4,7 @@
 /// The options of the client tier's locks and semaphores, which their constructors validate.
 ///
 /// @code
-/// const tranca::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
+/// const tranca::managed::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
 /// @endcode
 
 #include <tranca/managed/detail/config.hpp>
@@ -21,7 +21,7 @@
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/time.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 /// Configures the duration and renewal of a lease.
 struct lease_options {
@@ -45,8 +45,8 @@ struct lease_options {
 ///
 /// <!-- compile-only: needs a replica -->
 /// @code
-/// const tranca::mutex invoices{redis, "invoices", {.replicas = {.count = 1, .within = 50ms}}};
-/// const tranca::guard held = invoices.acquire();  // held.replicas() is at least 1.
+/// const tranca::managed::mutex invoices{redis, "invoices", {.replicas = {.count = 1, .within = 50ms}}};
+/// const tranca::managed::guard held = invoices.acquire();  // held.replicas() is at least 1.
 /// @endcode
 ///
 /// Each grant, adoption, upgrade and extension by a longer TTL is followed by WAIT, or by WAITAOF for `on_disk`. This
@@ -90,7 +90,7 @@ enum class fencing {
 /// Selects whether a caller may overtake the waiters of a mutex or multi_mutex.
 ///
 /// @code
-/// const tranca::mutex printer{redis, "printer", {.fairness = tranca::fairness::strict}};
+/// const tranca::managed::mutex printer{redis, "printer", {.fairness = tranca::managed::fairness::strict}};
 /// @endcode
 ///
 /// Waiters acquire a lock in the order in which Redis received their requests. For higher throughput, `bounded` allows
@@ -114,13 +114,13 @@ struct mutex_options {
     lease_options lease{};
 
     /// Whether each acquisition is issued a fencing token.
-    tranca::fencing fencing = tranca::fencing::on;
+    tranca::managed::fencing fencing = tranca::managed::fencing::on;
 
     /// Whether a caller may overtake waiters.
-    tranca::fairness fairness = tranca::fairness::bounded;
+    tranca::managed::fairness fairness = tranca::managed::fairness::bounded;
 
     /// The replica acknowledgments that an acquire waits for.
-    tranca::replicas replicas{};
+    tranca::managed::replicas replicas{};
 
     /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
     std::string label{};
@@ -139,7 +139,7 @@ struct semaphore_options {
     bool numbered = false;
 
     /// The replica acknowledgments that an acquire waits for.
-    tranca::replicas replicas{};
+    tranca::managed::replicas replicas{};
 
     /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
     std::string label{};
@@ -154,7 +154,7 @@ struct shared_options {
     lease_options lease{};
 
     /// The replica acknowledgments that an acquire waits for.
-    tranca::replicas replicas{};
+    tranca::managed::replicas replicas{};
 
     /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
     std::string label{};
@@ -169,10 +169,10 @@ struct multi_options {
     lease_options lease{};
 
     /// Whether a caller may overtake waiters.
-    tranca::fairness fairness = tranca::fairness::bounded;
+    tranca::managed::fairness fairness = tranca::managed::fairness::bounded;
 
     /// The replica acknowledgments that an acquire waits for.
-    tranca::replicas replicas{};
+    tranca::managed::replicas replicas{};
 
     /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
     std::string label{};
@@ -187,7 +187,7 @@ struct quorum_options {
     lease_options lease{};
 
     /// Whether each acquisition is issued a fencing token.
-    tranca::fencing fencing = tranca::fencing::on;
+    tranca::managed::fencing fencing = tranca::managed::fencing::on;
 
     /// The timeout for the masters' replies. The default is `ttl / 20`, clamped to between 1 and 50 ms.
     std::optional<timespan> time_limit{};
@@ -199,4 +199,4 @@ struct quorum_options {
     std::string label{};
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

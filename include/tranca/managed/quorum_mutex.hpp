@@ -16,7 +16,7 @@
 #include <tranca/managed/client.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 template <class Container>
@@ -29,9 +29,9 @@ concept owns_clients =
 ///
 /// <!-- compile-only: needs three independent masters -->
 /// @code
-/// const tranca::client a{"redis://redis-a"}, b{"redis://redis-b"}, c{"redis://redis-c"};
-/// const tranca::quorum_mutex invoices{{a, b, c}, "invoices"};
-/// const tranca::guard held = invoices.acquire();
+/// const tranca::managed::client a{"redis://redis-a"}, b{"redis://redis-b"}, c{"redis://redis-c"};
+/// const tranca::managed::quorum_mutex invoices{{a, b, c}, "invoices"};
+/// const tranca::managed::guard held = invoices.acquire();
 /// @endcode
 ///
 /// **Guarantees**
@@ -48,7 +48,7 @@ concept owns_clients =
 /// - Waiters queue in FIFO order on one master, on which all clients agree.
 ///
 /// **Limits**
-/// - The limits of tranca::mutex apply, and all clocks must run at about the same rate.
+/// - The limits of tranca::managed::mutex apply, and all clocks must run at about the same rate.
 /// - The ACL user needs the same permissions on all masters, because otherwise it may not reach a majority.
 /// - There can be two holders if masters restart without their data while the lock is held. Either keep a failed master
 ///   down for the longest TTL, or use `appendfsync always`.
@@ -91,4 +91,4 @@ public:
     quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -10,17 +10,17 @@
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
-/// A reentrant mutex, which the thread that holds it may acquire again. In Redis, it is the tranca::mutex of the same
+/// A reentrant mutex, which the thread that holds it may acquire again. In Redis, it is the tranca::managed::mutex of the same
 /// name, and it has the same guarantees and limits.
 ///
 /// @code
-/// const tranca::recursive_mutex wallet{redis, "wallet:7"};
-/// const tranca::guard outer = wallet.acquire();
-/// const tranca::guard inner = wallet.acquire();  // Returns immediately, without contacting Redis.
+/// const tranca::managed::recursive_mutex wallet{redis, "wallet:7"};
+/// const tranca::managed::guard outer = wallet.acquire();
+/// const tranca::managed::guard inner = wallet.acquire();  // Returns immediately, without contacting Redis.
 /// @endcode
 ///
 /// The owner is the thread that acquired the lock. Neither a later thread with the same ID nor a child process after
@@ -32,8 +32,8 @@ class client;
 /// are equivalent to guard::release(). Reentering a lost lease throws lease_lost until all its guards are released.
 ///
 /// **Limits**
-/// - The lock is not reentrant through another client, a tranca::mutex, or another copy of the library, as in a plugin.
-/// - Fibers on one thread, such as those of Boost.Fiber, do not exclude each other. Use a tranca::mutex with fibers.
+/// - The lock is not reentrant through another client, a tranca::managed::mutex, or another copy of the library, as in a plugin.
+/// - Fibers on one thread, such as those of Boost.Fiber, do not exclude each other. Use a tranca::managed::mutex with fibers.
 /// - Coroutines are not supported, because they share and switch threads. The asynchronous functions reject this class
 ///   at compile time, or with errc::invalid_argument if it is passed as an acquirable.
 ///
@@ -52,4 +52,4 @@ public:
     recursive_mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

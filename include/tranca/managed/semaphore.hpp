@@ -11,16 +11,16 @@
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
 /// A distributed counting semaphore, which limits concurrency among all processes that use the same Redis.
 ///
 /// @code
-/// const tranca::semaphore calls{redis, "api-calls", 5};
-/// const tranca::guard one = calls.acquire();
-/// const tranca::guard three = calls.weighted(3).acquire();  // Takes three permits atomically.
+/// const tranca::managed::semaphore calls{redis, "api-calls", 5};
+/// const tranca::managed::guard one = calls.acquire();
+/// const tranca::managed::guard three = calls.weighted(3).acquire();  // Takes three permits atomically.
 /// @endcode
 ///
 /// **Guarantees**
@@ -31,7 +31,7 @@ class client;
 /// - The server records the limit, and rejects a client that declares a different one with errc::limit_differs.
 ///
 /// **Limits**
-/// - The limits of tranca::mutex apply, and permits have a fencing token only with semaphore_options::numbered.
+/// - The limits of tranca::managed::mutex apply, and permits have a fencing token only with semaphore_options::numbered.
 /// - The recorded limit expires client_options::max_clock_setback after the last lease would have ended, and at most
 ///   twice that time after the last release.
 /// - If a waiter for several permits is killed, smaller requests behind it may wait up to 3 s longer.
@@ -95,4 +95,4 @@ private:
     explicit semaphore(std::shared_ptr<const detail::lock> impl) noexcept : acquirable(std::move(impl)) {}
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -12,7 +12,7 @@
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
@@ -41,12 +41,12 @@ private:
 /// for writing, and those of shared() acquire it for reading.
 ///
 /// @code
-/// const tranca::shared_mutex prices{redis, "prices"};
+/// const tranca::managed::shared_mutex prices{redis, "prices"};
 /// {
-///     const tranca::guard reading = prices.shared().acquire();
+///     const tranca::managed::guard reading = prices.shared().acquire();
 ///     do_work();
 /// }  // Release the read lock first, because a writer waits for all readers, including this thread.
-/// const tranca::guard writing = prices.acquire();
+/// const tranca::managed::guard writing = prices.acquire();
 /// write_to_storage(writing.fence().value());
 /// @endcode
 ///
@@ -59,7 +59,7 @@ private:
 ///   previous writer's, so a resource that also checks reads can reject a stale writer.
 ///
 /// **Limits**
-/// - The limits of tranca::mutex apply.
+/// - The limits of tranca::managed::mutex apply.
 /// - The key is a sorted set, so it cannot be shared with a mutex or another lock that uses a string key.
 /// - If a failover loses the last writer, a reader that joins existing readers may not get a larger fencing token.
 /// - If a waiting writer is killed, the readers behind it may wait up to 3 s longer.
@@ -131,4 +131,4 @@ public:
     }
 };
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

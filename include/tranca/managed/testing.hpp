@@ -12,17 +12,17 @@
 #include <tranca/managed/acquirable.hpp>
 
 /// Helpers for testing programs that use tranca.
-namespace tranca::testing::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed::testing {
 
-/// An in-memory lock for unit tests of code that takes a `const tranca::acquirable&`. It needs no server, and simulates
+/// An in-memory lock for unit tests of code that takes a `const tranca::managed::acquirable&`. It needs no server, and simulates
 /// rare failures on demand.
 ///
 /// @code
 /// #include <cassert>
 /// #include <tranca/managed/testing.hpp>
 ///
-/// const tranca::testing::fake_lock invoices;
-/// const tranca::guard held = invoices.acquire();
+/// const tranca::managed::testing::fake_lock invoices;
+/// const tranca::managed::guard held = invoices.acquire();
 /// invoices.expire();
 /// assert(!held && held.lost().stop_requested());
 /// @endcode
@@ -67,8 +67,8 @@ private:
 /// @code
 /// #include <tranca/managed/testing.hpp>
 ///
-/// const tranca::testing::temporary_redis server;
-/// tranca::client isolated{server.url()};
+/// const tranca::managed::testing::temporary_redis server;
+/// tranca::managed::client isolated{server.url()};
 /// isolated.command("PING");
 /// @endcode
 ///
@@ -91,7 +91,7 @@ public:
     /// Servers cannot be copied or moved.
     temporary_redis& operator=(const temporary_redis&) = delete;
 
-    /// Returns the URL to pass to tranca::client.
+    /// Returns the URL to pass to tranca::managed::client.
     [[nodiscard]] std::string url() const;
 
     /// Returns the server's process ID. Send it SIGSTOP to simulate a hang, and SIGCONT to resume it.
@@ -105,4 +105,4 @@ private:
     int pid_ = -1;
 };
 
-}  // namespace tranca::testing::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed::testing

@@ -11,10 +11,10 @@
 #include <type_traits>
 #include <utility>
 
-#include <tranca/managed/acquirable.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/acquirable.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace detail {
 struct scope_end {
@@ -25,8 +25,8 @@ struct scope_end {
 /// Acquires a lock, calls a function, checks that the lease lasted until the end, and releases the lock.
 ///
 /// @code
-/// const tranca::mutex invoices{redis, "invoices"};
-/// tranca::with(invoices, [](tranca::guard& held) { write_to_storage(held.fence().value()); });
+/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// tranca::managed::with(invoices, [](tranca::managed::guard& held) { write_to_storage(held.fence().value()); });
 /// @endcode
 ///
 /// The function is not interrupted if the lease is lost, so long-running work should check guard::lost(). A mutex that
@@ -34,7 +34,7 @@ struct scope_end {
 /// that matters, use guard::commit() or fairness::strict.
 ///
 /// @param primitive The lock or semaphore to acquire.
-/// @param body A function that takes either a `tranca::guard&` or no arguments. Its exceptions propagate.
+/// @param body A function that takes either a `tranca::managed::guard&` or no arguments. Its exceptions propagate.
 /// @param stop Cancels the wait for the lock, but not the function.
 /// @return the result of `body`.
 /// @throws lease_lost if the lease ended before `body` returned, or if the release finds the lock gone or taken. It is
@@ -65,4 +65,4 @@ decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token st
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

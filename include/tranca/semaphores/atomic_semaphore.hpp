@@ -13,18 +13,17 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 7: a semaphore that counts its holders and adds one in a single Lua script, using the server's clock. It needs
 /// no counter, lock or synchronized clocks, and takes one round trip. This is the basic semaphore to use in production.
 ///
 /// @code
-/// const tranca::basic::atomic_semaphore calls{connection, "api-calls", 5};
+/// const tranca::atomic_semaphore calls{connection, "api-calls", 5};
 /// if (auto permit = calls.try_acquire()) do_work();
 /// @endcode
 ///
 /// **Failure mode:** as with px_lock, a holder that is paused beyond its TTL can still act after its permit has gone to
-/// someone else. A numbered tranca::semaphore fixes this with fencing tokens.
+/// someone else. A numbered tranca::managed::semaphore fixes this with fencing tokens.
 ///
 /// The only key expires with its last permit, so there can be a semaphore for each account or customer. Clients may use
 /// different TTLs, and each one enforces its own limit. Threads may share an object of this class.
@@ -75,6 +74,5 @@ return redis.call('ZCOUNT', KEYS[1], now + 1, '+inf')
     std::string ttl_ms_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -13,7 +13,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
 /// clock, and has a permit if it ranks among the first `limit`.
@@ -61,6 +60,5 @@ private:
     detail::permit_clock clock_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

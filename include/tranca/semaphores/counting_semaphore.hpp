@@ -11,7 +11,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// The base class of the four basic semaphores, which admit a limited number of holders at a time.
 ///
@@ -56,6 +55,5 @@ private:
     std::int64_t limit_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

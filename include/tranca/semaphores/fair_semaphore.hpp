@@ -13,7 +13,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
 /// they need to agree only to within semaphore_options::margin.
@@ -80,6 +79,5 @@ private:
     detail::permit_clock clock_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

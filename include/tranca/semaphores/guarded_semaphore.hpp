@@ -15,7 +15,6 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace basic {
 
 /// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
 /// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the
@@ -23,7 +22,7 @@ namespace basic {
 /// for it.
 ///
 /// @code
-/// const tranca::basic::guarded_semaphore calls{connection, "api-calls", 5};
+/// const tranca::guarded_semaphore calls{connection, "api-calls", 5};
 /// if (auto permit = calls.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
@@ -118,6 +117,5 @@ private:
     milliseconds lock_wait_;
 };
 
-}  // namespace basic
 }  // namespace TRANCA_ABI
 }  // namespace tranca

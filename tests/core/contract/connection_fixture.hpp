@@ -15,7 +15,7 @@ inline constexpr int contract_pool_size = 8;
 struct connection_kind {
     const char* name;
     /// The result also keeps the application's context, pool or client alive.
-    std::shared_ptr<basic::connection> (*connect)(const address& server, milliseconds timeout);
+    std::shared_ptr<connection> (*connect)(const address& server, milliseconds timeout);
     bool has_contexts;  // Otherwise, it forwards to a function.
     bool can_reconnect;
 };
@@ -43,16 +43,16 @@ inline void PrintTo(const connection_kind& kind, std::ostream* out) { *out << ki
 
 /// Returns a connection to `argument(resource)` that keeps `resource` alive.
 template <class Resource, class Argument>
-[[nodiscard]] std::shared_ptr<basic::connection> connection_on(std::shared_ptr<Resource> resource, Argument argument) {
-    return {new basic::connection{argument(*resource)}, [resource](basic::connection* done) { delete done; }};
+[[nodiscard]] std::shared_ptr<connection> connection_on(std::shared_ptr<Resource> resource, Argument argument) {
+    return {new connection{argument(*resource)}, [resource](connection* done) { delete done; }};
 }
 
 /// The deleter of a connection on a borrowed context, through which a test finds the adapter.
 struct borrowing_deleter {
-    void operator()(basic::connection* done) const { delete done; }
+    void operator()(connection* done) const { delete done; }
 
     std::shared_ptr<redisContext> context;
-    basic::context_adapter lent;
+    context_adapter lent;
 };
 
 class connection_setup {
@@ -69,20 +69,18 @@ protected:
     }
     redis_value inspect(const command_args& command) { return inspect(server, command); }
 
-    [[nodiscard]] bool is_locked(const basic::acquirable& primitive) {
-        return inspect({"EXISTS", primitive.main_key()}) == 1;
-    }
+    [[nodiscard]] bool is_locked(const acquirable& primitive) { return inspect({"EXISTS", primitive.main_key()}) == 1; }
 
-    [[nodiscard]] std::shared_ptr<basic::connection> connect_directly() {
+    [[nodiscard]] std::shared_ptr<connection> connect_directly() {
         return kind.connect(server.tcp(), generous_timeout);
     }
 
     const connection_kind kind;
     redis_server server{{fast_replication(), contract_password}};
     tcp_proxy proxy{server.tcp()};
-    const std::shared_ptr<basic::connection> owner = kind.connect(proxy.where(), timeout);
-    basic::connection& redis = *owner;
-    const basic::px_lock lock{redis, "thing", {1min}};
+    const std::shared_ptr<connection> owner = kind.connect(proxy.where(), timeout);
+    connection& redis = *owner;
+    const px_lock lock{redis, "thing", {1min}};
 };
 
 class connection_fixture : public ::testing::TestWithParam<connection_kind>, protected connection_setup {

@@ -10,25 +10,25 @@ std::shared_ptr<context_pool> filled_pool(const address& server, milliseconds ti
     return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, contract_pool_size);
 }
 
-std::shared_ptr<basic::connection> owned(const address& server, milliseconds timeout) {
+std::shared_ptr<connection> owned(const address& server, milliseconds timeout) {
     auto options = options_for(server, timeout);
     options.password = contract_password;
     options.database = std::stoi(contract_database);
     options.connect_timeout = timeout;
-    return std::make_shared<basic::connection>(options);
+    return std::make_shared<connection>(options);
 }
 
-std::shared_ptr<basic::connection> factory(const address& server, milliseconds timeout) {
-    return std::make_shared<basic::connection>([=] { return log_in(server, timeout); });
+std::shared_ptr<connection> factory(const address& server, milliseconds timeout) {
+    return std::make_shared<connection>([=] { return log_in(server, timeout); });
 }
 
-std::shared_ptr<basic::connection> borrowed(const address& server, milliseconds timeout) {
+std::shared_ptr<connection> borrowed(const address& server, milliseconds timeout) {
     const std::shared_ptr<redisContext> context{log_in(server, timeout), ::redisFree};
-    const basic::context_adapter lent{*context};
-    return {new basic::connection{lent}, borrowing_deleter{context, lent}};
+    const context_adapter lent{*context};
+    return {new connection{lent}, borrowing_deleter{context, lent}};
 }
 
-std::shared_ptr<basic::connection> pool(const address& server, milliseconds timeout) {
+std::shared_ptr<connection> pool(const address& server, milliseconds timeout) {
     return connection_on(filled_pool(server, timeout), [](context_pool& contexts) { return contexts.adapter(); });
 }
 
@@ -39,7 +39,7 @@ public:
     application_client(const address& server, milliseconds timeout)
         : contexts_([=] { return log_in(server, timeout); }, 1), timeout_(timeout) {}
 
-    basic::reply run(const detail::command_words& command) {
+    reply run(const detail::command_words& command) {
         const auto give_back = [this](redisContext* used) { contexts_.give_back(used); };
         const std::shared_ptr<redisContext> context{contexts_.take(), give_back};
         if (context->err != 0) throw std::runtime_error{context->errstr};
@@ -59,10 +59,10 @@ private:
     milliseconds timeout_;
 };
 
-std::shared_ptr<basic::connection> function(const address& server, milliseconds timeout) {
+std::shared_ptr<connection> function(const address& server, milliseconds timeout) {
     return connection_on(std::make_shared<application_client>(server, timeout), [](application_client& client) {
         const auto run = [&client](const auto& command, std::string_view) { return client.run(command); };
-        return basic::function_adapter(run, basic::delivery::at_most_once, basic::thread_safety::thread_safe);
+        return function_adapter(run, delivery::at_most_once, thread_safety::thread_safe);
     });
 }
 

@@ -11,8 +11,8 @@ protected:
     /// Makes Redis reject all writes, which is an outage that even a borrowed context survives.
     [[nodiscard]] fault rejecting_writes() { return disk_error(server); }
 
-    [[nodiscard]] basic::guard acquire(const std::string& name, milliseconds ttl = 1min) {
-        return basic::px_lock{redis, name, {ttl}}.acquire();
+    [[nodiscard]] guard acquire(const std::string& name, milliseconds ttl = 1min) {
+        return px_lock{redis, name, {ttl}}.acquire();
     }
 
     [[nodiscard]] std::size_t releases_of(const std::string& name) {
@@ -28,7 +28,7 @@ using OutageWithReconnect = Outage;
 INSTANTIATE_FOR_CONNECTIONS_WITH(OutageWithReconnect, can_reconnect);
 
 TEST_P(Outage, IsFollowedByTheReleasesThatItHasPrevented) {
-    std::vector<basic::guard> guards;
+    std::vector<guard> guards;
     for (int i = 0; i < 20; ++i)
         guards.push_back(acquire("job" + std::to_string(i)));
     auto in_use = lock.acquire();
@@ -82,12 +82,12 @@ TEST_P(Outage, LeavesReleasesThatNeverFailAnotherOperation) {
 
 TEST_P(Outage, LeavesNothingForAForkedChildOrTheDestructor) {
     auto own = connect_directly();
-    auto held = basic::px_lock{*own, "thing"}.acquire();
+    auto held = px_lock{*own, "thing"}.acquire();
     auto outage = rejecting_writes();
     held = {};
     outage.end();
     if (kind.name == "owned"sv) {
-        child_process child{[&] { basic::px_lock{*own, "other"}.acquire().release(); }};
+        child_process child{[&] { px_lock{*own, "other"}.acquire().release(); }};
         EXPECT_EQ(child.wait(generous_timeout), exited(0));
     }
     own.reset();
@@ -155,7 +155,7 @@ TEST_P(Outage, CausesNoStormOfConnections) {
 
 // A new connection waits for AUTH, so only the socket of the acquire can take its cleanup to the server.
 TEST_P(OutageOfContexts, OrphansNoPermitEvenWithoutAnotherOperation) {
-    const basic::atomic_semaphore permits{redis, "calls", 5, {1min}};
+    const atomic_semaphore permits{redis, "calls", 5, {1min}};
     permits.acquire().release();
     auto stall = frozen(server);
     EXPECT_TRUE(error_of([&] { return permits.try_acquire(); }).in_doubt());

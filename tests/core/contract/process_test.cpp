@@ -31,7 +31,7 @@ TEST_P(HostProcessOfContexts, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed)
             const auto own = connect_directly();
             int grants = 0;
             for (int round = 0; round < 3; ++round) {
-                const auto attempt = [&] { grants += basic::px_lock{*own, "thing"}.try_acquire().empty() ? 0 : 1; };
+                const auto attempt = [&] { grants += px_lock{*own, "thing"}.try_acquire().empty() ? 0 : 1; };
                 const bool is_lent = kind.name == "borrowed"sv || kind.name == "pool"sv;  // ECHO detects the output.
                 EXPECT_TRUE(!thrown_by(attempt) || (is_lent && round > 0));
                 const std::string_view log_line = "SET started 1\r\n";  // Its reply looks like a grant.
@@ -46,7 +46,7 @@ TEST_P(HostProcessOfContexts, KeepsUsingItsContextsWithoutAFreeDescriptor) {
     if (address_sanitizer) GTEST_SKIP() << "UndefinedBehaviorSanitizer needs descriptors to check a pointer";
     run_in_child([&] {
         const auto own = connect_directly();
-        const basic::atomic_semaphore permits{*own, "thing", 8};
+        const atomic_semaphore permits{*own, "thing", 8};
         permits.acquire().release();
         const rlimit few{64, 64};
         ::setrlimit(RLIMIT_NOFILE, &few);
@@ -66,7 +66,7 @@ TEST_P(HostProcess, ReleasesAStaticGuardAtExit) {
     const auto exit_with_a_lock = [&] {
         std::atexit([] { ::_exit(0); });  // Spares the static objects that belong to the parent.
         static const auto own = kind.connect(proxy.where(), timeout);
-        static const auto held = basic::px_lock{*own, "thing"}.acquire();
+        static const auto held = px_lock{*own, "thing"}.acquire();
         std::exit(1);
     };
     run_in_child(exit_with_a_lock);
@@ -155,10 +155,10 @@ TEST_P(HostProcess, RunsOnTheSmallStackOfAFiber) {
 TEST_P(HostProcess, LendsItsConnectionToAPluginWithItsOwnCopyOfTheLibrary) {
     void* const plugin = ::dlopen(TRANCA_TEST_PLUGIN, RTLD_NOW);  // Never unloaded; see docs/integration.md.
     ASSERT_NE(plugin, nullptr) << ::dlerror();
-    using function = void(basic::connection&, basic::guard&);
+    using function = void(connection&, guard&);
     auto* const try_to_acquire = reinterpret_cast<function*>(::dlsym(plugin, "try_to_acquire"));
 
-    basic::guard held;
+    guard held;
     {
         const auto outage = out_of_memory(server);
         EXPECT_EQ(error_of([&] { try_to_acquire(redis, held); }).code(), errc::out_of_memory);

@@ -66,7 +66,7 @@ protected:
     bool make_the_call() {
         const auto operation = GetParam().operation;
         if (operation == call::wait) return wait_through_the_fault();
-        auto held = operation == call::acquire ? basic::guard{} : primitive.acquire();
+        auto held = operation == call::acquire ? guard{} : primitive.acquire();
         inject_fault();
 
         bool has_succeeded = false;
@@ -159,7 +159,7 @@ protected:
             replacement.reset(log_in(proxy.where(), timeout));
             std::get_deleter<borrowing_deleter>(owner)->lent.reset(replacement.get());
         }
-        const basic::px_lock other{redis, "other"};
+        const px_lock other{redis, "other"};
         const bool has_stale_contexts = kind.name == "pool"sv && GetParam().fault == event::silent_drop;
         for (int i = 0; has_stale_contexts && i < 8; ++i)
             static_cast<void>(thrown_by([&] { redis.connect(); }));
@@ -168,9 +168,8 @@ protected:
 
     // Two requests, and redis-plus-plus also reconnects in between.
     const milliseconds longest_call = (kind.name == "redis_plus_plus"sv ? 3 : 2) * timeout + timeout / 2;
-    const basic::atomic_semaphore permits{redis, "thing", 1, {1min}};
-    const basic::acquirable& primitive =
-        GetParam().is_semaphore ? static_cast<const basic::acquirable&>(permits) : lock;
+    const atomic_semaphore permits{redis, "thing", 1, {1min}};
+    const acquirable& primitive = GetParam().is_semaphore ? static_cast<const acquirable&>(permits) : lock;
     std::optional<redis_server> promoted;
     redis_server* master = &server;
     unique_context replacement;

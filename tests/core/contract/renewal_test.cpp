@@ -1,10 +1,8 @@
-// basic::renewing_guard. The merge gate also runs these tests under ThreadSanitizer.
+// renewing_guard. The merge gate also runs these tests under ThreadSanitizer.
 #include "core/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using basic::renewing_guard;
 
 static_assert(!std::is_copy_constructible_v<renewing_guard> && std::is_nothrow_move_assignable_v<renewing_guard>);
 static_assert(!std::is_constructible_v<bool, renewing_guard>, "a temporary guard would release at once");
@@ -15,14 +13,14 @@ protected:
 
     [[nodiscard]] static command_match renewal() { return matching_regex("PEXPIRE"); }
 
-    const basic::px_lock job{redis, "job", {ttl}};
-    const std::shared_ptr<basic::connection> other = connect_directly();
-    const basic::px_lock rival{*other, "job"};
+    const px_lock job{redis, "job", {ttl}};
+    const std::shared_ptr<connection> other = connect_directly();
+    const px_lock rival{*other, "job"};
 };
 INSTANTIATE_FOR_CONNECTIONS_WITH(Renewing, can_reconnect);
 
 TEST_P(Renewing, KeepsALockAndAPermitThroughARestartAndThenCommits) {
-    const basic::atomic_semaphore permits{redis, "calls", 1, {ttl}};
+    const atomic_semaphore permits{redis, "calls", 1, {ttl}};
     renewing_guard held{job.acquire()};
     const renewing_guard permit{permits.acquire()};
     const auto are_held = [&] { return held && permit; };
@@ -49,7 +47,7 @@ TEST_P(Renewing, TurnsFalseBeforeARivalGetsTheLockAlthoughARenewalHangs) {
 }
 
 TEST_P(Renewing, StaysFalseIfARenewalIsAnsweredTooLate) {
-    const basic::px_lock brief{redis, "job", {10s, 9s}};
+    const px_lock brief{redis, "job", {10s, 9s}};
     renewing_guard held{brief.acquire()};
     proxy.delay_replies(800ms, renewal());
     std::this_thread::sleep_for(1'200ms);  // The renewal was sent after 330 ms, so it would last until 1,320 ms.
@@ -125,7 +123,7 @@ TEST_P(Renewing, NeedsNoThreadForABusyLockOrOneWithoutATtl) {
     const auto taken = rival.acquire();
     const auto threads = thread_count();
     renewing_guard busy{job.try_acquire()};
-    const renewing_guard forever{basic::naive_lock{redis, "naive"}.acquire()};
+    const renewing_guard forever{naive_lock{redis, "naive"}.acquire()};
     EXPECT_TRUE(busy.empty() && !busy && forever);
     EXPECT_THROW(busy.commit({{"INCR", "done"}}), lease_lost);
     EXPECT_EQ(thread_count(), threads);

@@ -9,7 +9,7 @@ using Requests = connection_fixture;
 INSTANTIATE_FOR_EACH_CONNECTION(Requests);
 
 TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
-    const auto check = [&](const basic::acquirable& primitive) {
+    const auto check = [&](const acquirable& primitive) {
         SCOPED_TRACE(primitive.main_key());
         auto held = primitive.try_acquire();
         EXPECT_TRUE(is_locked(primitive));
@@ -19,13 +19,13 @@ TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
         EXPECT_FALSE(is_locked(primitive));
     };
     redis.connect();
-    check(basic::naive_lock{redis, "naive"});
-    check(basic::timeout_lock{redis, "timeout"});
-    check(basic::px_lock{redis, "px"});
-    check(basic::clock_semaphore{redis, "clock", 1});
-    check(basic::fair_semaphore{redis, "fair", 1});
-    check(basic::guarded_semaphore{redis, "guarded", 1});
-    check(basic::atomic_semaphore{redis, "atomic", 1});
+    check(naive_lock{redis, "naive"});
+    check(timeout_lock{redis, "timeout"});
+    check(px_lock{redis, "px"});
+    check(clock_semaphore{redis, "clock", 1});
+    check(fair_semaphore{redis, "fair", 1});
+    check(guarded_semaphore{redis, "guarded", 1});
+    check(atomic_semaphore{redis, "atomic", 1});
 }
 
 TEST_P(Requests, TakeOneCommandToAcquireAndOneToRelease) {
@@ -37,7 +37,7 @@ TEST_P(Requests, TakeOneCommandToAcquireAndOneToRelease) {
 
 TEST_P(Requests, LoseNoUpdateAmongThreads) {
     const auto shared = connect_directly();
-    const basic::px_lock counter{*shared, "counter"};
+    const px_lock counter{*shared, "counter"};
     shared->command({"SET", "count", 0});
     run_on_threads(24, [&] {
         for (int round = 0; round < 3; ++round) {
@@ -60,7 +60,7 @@ TEST_P(Requests, GiveEachThreadItsOwnReplies) {
 }
 
 TEST_P(Requests, CommitAListThatWasBuiltInALoop) {
-    std::vector<basic::connection::arguments> writes;
+    std::vector<connection::arguments> writes;
     const std::string prefix = "a prefix that is too long for a short string:";
     for (int item = 1; item <= 3; ++item)
         writes.push_back({"INCRBY", prefix + std::to_string(item), item * 10});

@@ -7,7 +7,7 @@ target_link_libraries(contract_test PRIVATE contract_fixtures)
 
 # exit_test.cpp runs this program, which exits while it holds a lock.
 add_executable(contract_exit_program exit_program.cpp)
-target_link_libraries(contract_exit_program PRIVATE tranca::tranca)
+target_link_libraries(contract_exit_program PRIVATE tranca::managed)
 tranca_warnings(contract_exit_program)
 add_dependencies(contract_test contract_exit_program)
 target_compile_definitions(contract_test PRIVATE TRANCA_EXIT_PROGRAM="$<TARGET_FILE:contract_exit_program>")

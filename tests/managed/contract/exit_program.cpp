@@ -15,20 +15,20 @@
 
 namespace {
 
-tranca::client& redis(const char* url) {
-    static tranca::client instance{url};
+tranca::managed::client& redis(const char* url) {
+    static tranca::managed::client instance{url};
     return instance;
 }
 
-tranca::guard& held() {
-    static tranca::guard instance;
+tranca::managed::guard& held() {
+    static tranca::managed::guard instance;
     return instance;
 }
 
 std::atomic<bool> worker_started{false};
 
 void use_from_another_thread(std::string_view name) {
-    static const tranca::mutex shared{redis(nullptr), name};
+    static const tranca::managed::mutex shared{redis(nullptr), name};
     std::thread{[] {
         try {
             for (;;) {
@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
     // Keeps the process alive for a moment after the client is destroyed.
     std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });
     auto& where = redis(argv[1]);
-    held() = tranca::mutex{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
+    held() = tranca::managed::mutex{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
     if (held().lost().stop_requested()) return 3;  // lost() starts the I/O thread, which must not block the exit.
     const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})

@@ -1,4 +1,4 @@
-// Tests tranca::lockable with std::scoped_lock and std::unique_lock.
+// Tests tranca::managed::lockable with std::scoped_lock and std::unique_lock.
 #include <tranca/managed/testing.hpp>
 
 #include "managed/contract/contract.hpp"

@@ -1,4 +1,4 @@
-// Tests tranca::async: where completions run, cleanup after cancellation, and nonblocking release.
+// Tests tranca::managed::async: where completions run, cleanup after cancellation, and nonblocking release.
 #include "managed/support/event_loop.hpp"
 #include "managed/support/script_calls.hpp"
 

@@ -158,9 +158,9 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
 }
 
 TEST_F(LockState, FindsAndForceReleasesBasicHolders) {
-    basic::connection connection{{.port = server.port()}};
-    auto permit = basic::atomic_semaphore{connection, "}{", 5}.acquire();
-    auto held = basic::px_lock{connection, "a"}.acquire();
+    tranca::connection connection{{.port = server.port()}};
+    auto permit = tranca::atomic_semaphore{connection, "}{", 5}.acquire();
+    auto held = tranca::px_lock{connection, "a"}.acquire();
     const auto found = find_locks(redis);
     ASSERT_THAT(names_of(found), ElementsAre("atomic-semaphore:}{", "lock:a"));
     EXPECT_EQ(found[0].type, lock_state::kind::atomic_semaphore);
@@ -178,15 +178,15 @@ TEST_F(LockState, FindsAndForceReleasesBasicHolders) {
 }
 
 TEST_F(LockState, OmitsExpiredPermitsOfAnAtomicSemaphore) {
-    basic::connection connection{{.port = server.port()}};
-    const auto live = basic::atomic_semaphore{connection, "a", 2, {.ttl = 1h, .prefix = "shop:"}}.acquire();
-    basic::atomic_semaphore{connection, "a", 2, {.ttl = 500ms, .prefix = "shop:"}}.acquire().abandon();
+    tranca::connection connection{{.port = server.port()}};
+    const auto live = tranca::atomic_semaphore{connection, "a", 2, {.ttl = 1h, .prefix = "shop:"}}.acquire();
+    tranca::atomic_semaphore{connection, "a", 2, {.ttl = 500ms, .prefix = "shop:"}}.acquire().abandon();
     EXPECT_TRUE(eventually(20s, [&] { return inspect(redis, "shop:a").holders.size() == 1; }));
 }
 
 TEST_F(LockState, BookSemaphoreIsListedOnceAndCannotBeForceReleased) {
-    basic::connection connection{{.port = server.port()}};
-    auto permit = basic::fair_semaphore{connection, "lock:a", 5}.acquire();
+    tranca::connection connection{{.port = server.port()}};
+    auto permit = tranca::fair_semaphore{connection, "lock:a", 5}.acquire();
     EXPECT_THAT(names_of(find_locks(redis)), ElementsAre("lock:a"));
     for (const auto* const name : {"lock:a", "lock:a:owner"}) {
         const auto state = inspect(redis, name);

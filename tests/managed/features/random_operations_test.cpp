@@ -276,14 +276,14 @@ private:
     // The basic tier shares the key. Its guard lasts for only one step, so the fault comes after the acquire.
     void write_under_px_lock(actor& self) {
         note("px_lock");
-        basic::connection redis{self.links.front().url()};
-        auto held = basic::px_lock{redis, "thing", {.ttl = ttl}}.try_acquire();
+        tranca::connection redis{self.links.front().url()};
+        auto held = tranca::px_lock{redis, "thing", {.ttl = ttl}}.try_acquire();
         if (!held) return;
         self.is_evicted = false;
         if (pick(3) == 0) evict_all();
         is_faulty_ = pick(3) == 0;
         if (is_faulty_) self.links.front().swallow_reply();
-        write(held, std::vector<basic::connection::arguments>{{"INCR", "writes"}}, self.is_evicted);
+        write(held, std::vector<tranca::connection::arguments>{{"INCR", "writes"}}, self.is_evicted);
     }
 
     // A failover may lose the extension, which this imitates on the servers. The next renewal must restore it.

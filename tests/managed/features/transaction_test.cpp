@@ -11,16 +11,16 @@ namespace {
 struct on_basic_connection {
     explicit on_basic_connection(const address& server) : redis(options_for(server, 1s)) {}
 
-    basic::connection redis;
-    basic::px_lock lock{redis, "thing"};
+    tranca::connection redis;
+    tranca::px_lock lock{redis, "thing"};
 };
 
 struct on_basic_pool {
     explicit on_basic_pool(const address& server) : pool(server, 2) {}
 
     context_pool pool;
-    basic::connection redis{pool.adapter()};
-    basic::naive_lock lock{redis, "thing"};
+    tranca::connection redis{pool.adapter()};
+    tranca::naive_lock lock{redis, "thing"};
 };
 
 template <class Lock>
@@ -215,11 +215,11 @@ TEST_F(MutexTransaction, IsRejectedByOtherGuards) {
     };
     expect_rejected(semaphore{redis, "permits", 1}.acquire(), increment);
     expect_rejected(shared_mutex{redis, "shared"}.acquire(), increment);
-    basic::connection plain{server.url()};
-    basic::connection resending{
-        basic::function_adapter([&](const auto& command, auto) { return plain.command(command); })};
-    expect_rejected(basic::atomic_semaphore{plain, "permits", 1}.acquire(), command_list{{"INCR", "a"}});
-    expect_rejected(basic::px_lock{resending, "thing"}.acquire(), command_list{{"INCR", "a"}});
+    tranca::connection plain{server.url()};
+    tranca::connection resending{
+        tranca::function_adapter([&](const auto& command, auto) { return plain.command(command); })};
+    expect_rejected(tranca::atomic_semaphore{plain, "permits", 1}.acquire(), command_list{{"INCR", "a"}});
+    expect_rejected(tranca::px_lock{resending, "thing"}.acquire(), command_list{{"INCR", "a"}});
     EXPECT_EQ(raw.exists("a"), 0);
 }
 

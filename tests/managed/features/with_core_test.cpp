@@ -4,14 +4,14 @@
 namespace tranca::testing {
 namespace {
 
-using BasicConnection = basic_fixture;
+using BasicConnection = core_fixture;
 
 TEST_F(BasicConnection, AcceptsTheSameAddressesAsTheClientTier) {
     const acl_user user{server, "app", {"~*", "+@all"}};
     const auto tcp = server.tcp().text();
     for (const auto& url : {tcp, "redis://%61pp:" + user.password() + "@" + tcp + "/3?command_timeout=5s",
                             "unix://" + server.unix_socket().path + "?db=4"}) {
-        basic::connection own{url};
+        tranca::connection own{url};
         client other{url};
         own.command({"SET", "url", url});
         EXPECT_EQ(other.command("GET", "url").text(), url);
@@ -20,24 +20,24 @@ TEST_F(BasicConnection, AcceptsTheSameAddressesAsTheClientTier) {
     EXPECT_EQ(client("127.0.0.1", server.port()).command("GET", "url").text(), tcp);
     EXPECT_EQ(client(tcp, {}).where().port, server.port());
     EXPECT_TRUE(fails_with(errc::invalid_argument, "port", [] { return client{"localhost", 70'000}; }));
-    EXPECT_EQ(basic::connection_options::parse("redis://[::1]?connect_timeout=7s").connect_timeout, 7s);
+    EXPECT_EQ(tranca::connection_options::parse("redis://[::1]?connect_timeout=7s").connect_timeout, 7s);
 }
 
 TEST(Url, IsRejectedIfItsEnvironmentVariableIsUnset) {
     const char* const unset = std::getenv("TRANCA_UNSET_VARIABLE");
     EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return client{unset}; }));
     EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return endpoint::parse(unset); }));
-    EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return basic::connection_options::parse(unset); }));
+    EXPECT_TRUE(fails_with(errc::invalid_url, [&] { return tranca::connection_options::parse(unset); }));
 }
 
 TEST(Host, IsRejectedIfItsEnvironmentVariableIsUnset) {
     const char* const unset = std::getenv("TRANCA_UNSET_VARIABLE");
     EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { return client{unset, 6379}; }));
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { basic::connection{unset, 6379}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { tranca::connection{unset, 6379}; }));
 }
 
 // The client tier fixes the failure modes of the last lock and the last semaphore.
-class ClientTier : public basic_fixture {
+class ClientTier : public core_fixture {
 protected:
     const client first{proxy.url()}, second{server.url()};
 };
@@ -60,19 +60,19 @@ TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
 
 // The release of a basic lock notifies nobody, which a waiter has to infer from the owner token.
 TEST_F(ClientTier, MutexPollsForAPxLock) {
-    auto basic_holder = basic::px_lock{redis, "thing", {60s}}.acquire();
+    auto basic_holder = tranca::px_lock{redis, "thing", {60s}}.acquire();
     EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_label() + ':' + std::to_string(::getpid())));
     const auto releaser = call_after(500ms, [&] { basic_holder.release(); });
     EXPECT_TRUE(takes_between(400ms, 1'500ms, [&] { EXPECT_TRUE(mutex(second, "thing").try_acquire_for(10s)); }));
 }
 
 TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {
-    auto basic_holder = basic::px_lock{redis, "thing"}.acquire();
+    auto basic_holder = tranca::px_lock{redis, "thing"}.acquire();
     EXPECT_TRUE(mutex(second, "thing").try_acquire().empty());
     basic_holder.release();
     const auto held = mutex{second, "thing"}.try_acquire();
     EXPECT_TRUE(held);
-    EXPECT_TRUE(basic::px_lock(redis, "thing").try_acquire().empty());
+    EXPECT_TRUE(tranca::px_lock(redis, "thing").try_acquire().empty());
 }
 
 }  // namespace

@@ -191,8 +191,8 @@ INSTANTIATE_TEST_SUITE_P(, ErrorClassification, ::testing::ValuesIn(classified_f
                          ::testing::PrintToStringParamName());
 
 TEST_P(ErrorClassification, InTheBasicTier) {
-    basic::connection redis{url};
-    check(basic::px_lock{redis, "thing"}, [&](const operation& commands) {
+    tranca::connection redis{url};
+    check(tranca::px_lock{redis, "thing"}, [&](const operation& commands) {
         if (commands.size() == 1) redis.command(commands.front());
         else redis.transaction(commands);
     });
@@ -206,13 +206,13 @@ TEST_P(ErrorClassification, InTheClientTier) {
     });
 }
 
-using ApplicationScript = basic_fixture;
+using ApplicationScript = core_fixture;
 
 TEST_F(ApplicationScript, RunsOnceAndKeepsItsConnectionWhateverItReturns) {
     constexpr std::string_view write_and_fail = "redis.call('INCR', 'runs') return {err = ARGV[1]}";
     client other{proxy.url()};
     const auto run = [&](const auto& command, auto) { return redis.pipeline({command}).front(); };
-    basic::connection forwarding{basic::function_adapter(run, basic::delivery::at_most_once)};
+    tranca::connection forwarding{tranca::function_adapter(run, tranca::delivery::at_most_once)};
     for (const char* const text : {"TRYAGAIN later", "TRYAGAIN Multiple keys request during rehashing of slot",
                                    "CLUSTERDOWN soon", "READONLY account", "MASTERDOWN for the night", "ASK 1 again"}) {
         raw.del("runs");

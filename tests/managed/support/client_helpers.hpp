@@ -1,9 +1,10 @@
 // Test helpers that use the client tier.
 #pragma once
 
-#include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed.hpp>
+#include <tranca/managed/detail/protocol/key.hpp>
 
+#include "managed/support/names.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/sentinel_set.hpp"
 

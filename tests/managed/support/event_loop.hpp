@@ -1,4 +1,4 @@
-// Helpers for testing tranca::async.
+// Helpers for testing tranca::managed::async.
 #pragma once
 
 #include <poll.h>

@@ -105,14 +105,14 @@ TEST_F(ConnectionAddresses, TimeOutIfAllAreUnreachable) {
 TEST_F(ConnectionAddresses, AreAllTriedByTheBasicTier) {
     const full_listener unresponsive;
     resolve_names_to({static_cast<std::uint16_t>(free_port()), unresponsive.where().port, server.port()});
-    basic::connection redis{{.host = "third-works.example", .connect_timeout = 60s}};
+    tranca::connection redis{{.host = "third-works.example", .connect_timeout = 60s}};
     EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
 }
 
 TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
     auto& other = empty_server(1);
     resolve_names_to({server.port(), other.port()});
-    basic::connection redis{"two-servers.example", 6379};
+    tranca::connection redis{"two-servers.example", 6379};
     redis.connect();
     resolve_names_to({other.port(), server.port()});
     std::vector<std::jthread> threads;
@@ -126,16 +126,16 @@ TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
 TEST_F(ConnectionAddresses, AreNotLeftByABasicConnectionAfterATimeout) {
     resolve_names_to({server.port(), empty_server(1).port()});
     raw.set("lock:a", "another program");
-    basic::connection redis{{.host = "two-servers.example", .command_timeout = 500ms}};
+    tranca::connection redis{{.host = "two-servers.example", .command_timeout = 500ms}};
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return redis.command({"BLPOP", "jobs", 0}); }));
-    EXPECT_TRUE(basic::px_lock(redis, "a").try_acquire().empty());
+    EXPECT_TRUE(tranca::px_lock(redis, "a").try_acquire().empty());
 }
 
 TEST_F(ConnectionAddresses, AreTriedFromTheFirstAgainAfterABasicConnectionHasMetAReplica) {
     const fake_server replica{always_error("READONLY You can't write against a replica.")};
     tcp_proxy master{server.tcp()};
     resolve_names_to({master.where().port, replica.where().port});
-    basic::connection redis{"master-first.example", 6379};
+    tranca::connection redis{"master-first.example", 6379};
     master.refuse_connections();
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return redis.command({"INCR", "a"}); }));
     master.accept_connections();
@@ -161,10 +161,10 @@ TEST_F(ConnectionAddresses, ThatRejectTheLoginAreNotUsedAfterAStall) {
     resolve_names_to({server.port(), locked.port()});
     const std::string url = "redis://two-servers.example?command_timeout=300ms";
     const client redis{url};
-    basic::connection connection{url};
+    tranca::connection connection{url};
     const auto try_both = [&](const auto& check) {
         check(thrown_by([&] { return mutex(redis, "a").try_acquire(); }));
-        check(thrown_by([&] { return basic::px_lock(connection, "b").try_acquire(); }));
+        check(thrown_by([&] { return tranca::px_lock(connection, "b").try_acquire(); }));
     };
     const auto has_succeeded = [](const std::optional<error>& failure) { EXPECT_FALSE(failure) << failure->what(); };
     try_both(has_succeeded);

@@ -20,13 +20,13 @@ protected:
         return text;
     }
 
-    basic::connection redis{{.port = server.port()}};
+    tranca::connection redis{{.port = server.port()}};
     const std::string pid = ":" + std::to_string(::getpid());
     const std::string explanation = "neither its limit nor its TTL";
 };
 
 TEST_F(ToolOnBasicTier, ShowsAndBreaksLocksAndAtomicSemaphores) {
-    const auto check = [&](const basic::acquirable& lock, const std::string& name) {
+    const auto check = [&](const tranca::acquirable& lock, const std::string& name) {
         auto held = lock.acquire();
         EXPECT_THAT(output_of({"show", name}), HasSubstr(pid + ", expires in"));
         EXPECT_THAT(output_of({"show", name, "--json"}), HasSubstr(pid + '"'));
@@ -34,32 +34,32 @@ TEST_F(ToolOnBasicTier, ShowsAndBreaksLocksAndAtomicSemaphores) {
         EXPECT_FALSE(held.extend()) << name;
     };
     for (const std::string name : {"a", "{a}b", "}{", "x:counter", "x:owner"}) {
-        check(basic::px_lock{redis, name}, name);
-        check(basic::timeout_lock{redis, name}, "lock:" + name);
-        check(basic::px_lock{redis, name, {.prefix = "shop:"}}, "shop:" + name);
-        check(basic::atomic_semaphore{redis, name, 2}, name);
-        check(basic::atomic_semaphore{redis, name, 2}, "atomic-semaphore:" + name);
-        check(basic::atomic_semaphore{redis, name, 2, {.prefix = "shop:"}}, "shop:" + name);
+        check(tranca::px_lock{redis, name}, name);
+        check(tranca::timeout_lock{redis, name}, "lock:" + name);
+        check(tranca::px_lock{redis, name, {.prefix = "shop:"}}, "shop:" + name);
+        check(tranca::atomic_semaphore{redis, name, 2}, name);
+        check(tranca::atomic_semaphore{redis, name, 2}, "atomic-semaphore:" + name);
+        check(tranca::atomic_semaphore{redis, name, 2, {.prefix = "shop:"}}, "shop:" + name);
     }
 }
 
 TEST_F(ToolOnBasicTier, ReportsIncludeEveryKind) {
-    const std::array guards{basic::px_lock{redis, "a"}.acquire(), basic::atomic_semaphore{redis, "b", 5}.acquire(),
-                            basic::fair_semaphore{redis, "semaphore:c", 5}.acquire()};
+    const std::array guards{tranca::px_lock{redis, "a"}.acquire(), tranca::atomic_semaphore{redis, "b", 5}.acquire(),
+                            tranca::fair_semaphore{redis, "semaphore:c", 5}.acquire()};
     EXPECT_THAT(output_of({"list"}), AllOf(HasSubstr("lock:a  (mutex)"), HasSubstr("b  (atomic_semaphore of 5)"),
                                            HasSubstr("semaphore:c  (book_semaphore)"), Not(HasSubstr("semaphore:c:"))));
     EXPECT_THAT(output_of({"metrics"}),
                 AllOf(HasSubstr(R"(holders{lock="atomic-semaphore:b",kind="atomic_semaphore"} 1)"),
                       HasSubstr(R"(never_expires{lock="semaphore:c",kind="book_semaphore"} 0)")));
     EXPECT_THAT(output_of({"audit"}), HasSubstr("locks held: 3"));
-    const auto forever = basic::naive_lock{redis, "x:counter"}.acquire();
+    const auto forever = tranca::naive_lock{redis, "x:counter"}.acquire();
     EXPECT_THAT(output_of({"audit"}, 1), HasSubstr("lock:x:counter never expires"));
 }
 
 TEST_F(ToolOnBasicTier, ShowsButNeverChangesABookSemaphore) {
     for (const auto& [prefix, name] : std::vector<std::pair<std::string, std::string>>{
              {"", "a"}, {"", "{b}"}, {"", "lock:c"}, {"", "semaphore:d"}, {"semaphore:", "e"}}) {
-        const basic::guarded_semaphore calls{redis, prefix + name, 1, {.ttl = 1h}};
+        const tranca::guarded_semaphore calls{redis, prefix + name, 1, {.ttl = 1h}};
         auto held = calls.acquire();
         EXPECT_THAT(output_of({"show", name}), HasSubstr(pid + ", refreshed"));
         EXPECT_THAT(output_of({"show", name, "--json"}), AllOf(HasSubstr("refreshed"), Not(HasSubstr("expires"))));
@@ -76,7 +76,7 @@ TEST_F(ToolOnBasicTier, ShowsButNeverChangesABookSemaphore) {
 }
 
 TEST_F(ToolOnBasicTier, ProtectsTheCounterOfAnIdleSemaphore) {
-    basic::fair_semaphore{redis, "semaphore:a", 1}.acquire().release();
+    tranca::fair_semaphore{redis, "semaphore:a", 1}.acquire().release();
     EXPECT_THAT(output_of({"audit"}), HasSubstr("locks held: 0"));
     EXPECT_EQ(output_of({"show", "a"}), "a is free\n");
     EXPECT_THAT(output_of({"show", "a:counter"}), HasSubstr("not a lock"));
@@ -85,8 +85,8 @@ TEST_F(ToolOnBasicTier, ProtectsTheCounterOfAnIdleSemaphore) {
 }
 
 TEST_F(ToolOnBasicTier, HelperLockDoesNotHideItsSemaphore) {
-    const auto permit = basic::guarded_semaphore{redis, "a", 1}.acquire();
-    const auto helper = basic::px_lock{redis, "a"}.acquire();
+    const auto permit = tranca::guarded_semaphore{redis, "a", 1}.acquire();
+    const auto helper = tranca::px_lock{redis, "a"}.acquire();
     EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr("a  (book_semaphore)"), HasSubstr("lock:a is also held")));
     output_of({"break", "--yes", "a"}, 64);
     output_of({"break", "--yes", "lock:a"});
@@ -110,7 +110,7 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
 }
 
 TEST_F(ToolOnBasicTier, ShowsTheHoldersOfTheBooksCodeBesideOurs) {
-    const auto permit = basic::guarded_semaphore{redis, "a", 2}.acquire();
+    const auto permit = tranca::guarded_semaphore{redis, "a", 2}.acquire();
     raw.checked_command({"ZADD", "a", "4000000000", "01234567-89ab-cdef-0123-456789abcdef"});
     EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr(pid), HasSubstr("not a tranca lock, refreshed")));
 }
@@ -135,14 +135,14 @@ TEST_F(ToolOnBasicTier, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
 }
 
 TEST_F(ToolOnBasicTier, RunRejectsTheNameOfAnAtomicSemaphore) {
-    const auto held = basic::atomic_semaphore{redis, "a", 1}.acquire();
+    const auto held = tranca::atomic_semaphore{redis, "a", 1}.acquire();
     for (const auto* const name : {"a", "atomic-semaphore:a"})
         EXPECT_THAT(output_of({"run", "-n1", name, "--", "true"}, 64), HasSubstr("cannot share"));
 }
 
 TEST_F(ToolOnBasicTier, RunLeavesTheKeysOfBasicSemaphoresAlone) {
-    std::array guards{basic::atomic_semaphore{redis, "a", 2, {.prefix = "shop:"}}.acquire(),
-                      basic::clock_semaphore{redis, "shop:b", 2}.acquire()};
+    std::array guards{tranca::atomic_semaphore{redis, "a", 2, {.prefix = "shop:"}}.acquire(),
+                      tranca::clock_semaphore{redis, "shop:b", 2}.acquire()};
     for (const auto* const name : {"a", "b"})
         for (const auto* const mode : {"-n2", "--shared", "--writer"})
             EXPECT_THAT(output_of({"--prefix", "shop:", "run", "--try", mode, name, "--", "true"}, 64),
@@ -154,14 +154,14 @@ TEST_F(ToolOnBasicTier, RunLeavesTheKeysOfBasicSemaphoresAlone) {
 
 TEST_F(ToolOnBasicTier, RunChecksTheKeyAfterAnOutage) {
     output_of({"--url", "redis://127.0.0.1:1", "run", "-n1", "a", "--", "true"}, 69);
-    const auto held = basic::clock_semaphore{redis, "semaphore:a", 1}.acquire();
+    const auto held = tranca::clock_semaphore{redis, "semaphore:a", 1}.acquire();
     raw.checked_command({"CLIENT", "PAUSE", "2500"});
     EXPECT_THAT(output_of({"run", "--wait", "30s", "-n1", "a", "--", "true"}, 64), HasSubstr(explanation));
 }
 
 TEST_F(ToolOnBasicTier, WorksWithoutAccessToAtomicSemaphores) {
     const auto user = user_with(server, {"~lock:*", "~semaphore:*", "+@all"});
-    const std::array guards{basic::px_lock{redis, "a"}.acquire(), basic::atomic_semaphore{redis, "b", 1}.acquire()};
+    const std::array guards{tranca::px_lock{redis, "a"}.acquire(), tranca::atomic_semaphore{redis, "b", 1}.acquire()};
     for (const auto* const report : {"list", "metrics", "audit"})
         EXPECT_THAT(output_of({"--url", user.url(), report}), HasSubstr("skipping atomic-semaphore:*"));
     EXPECT_THAT(output_of({"--url", user.url(), "show", "b"}), HasSubstr("no access to b or atomic-semaphore:b"));
@@ -177,10 +177,10 @@ TEST_F(ToolOnBasicTier, RunWarnsIfItMayNotCheckItsKey) {
 
 TEST_F(ToolOnBasicTier, WorksInACluster) {
     cluster_set cluster{60s};
-    basic::connection first{{.port = cluster.owner_of(hash_slot("atomic-semaphore:a")).port()}};
-    basic::connection second{{.port = cluster.owner_of(hash_slot("b")).port()}};
-    const std::array guards{basic::atomic_semaphore{first, "a", 1}.acquire(),
-                            basic::guarded_semaphore{second, "semaphore:{b}", 1}.acquire()};
+    tranca::connection first{{.port = cluster.owner_of(hash_slot("atomic-semaphore:a")).port()}};
+    tranca::connection second{{.port = cluster.owner_of(hash_slot("b")).port()}};
+    const std::array guards{tranca::atomic_semaphore{first, "a", 1}.acquire(),
+                            tranca::guarded_semaphore{second, "semaphore:{b}", 1}.acquire()};
     EXPECT_THAT(output_of({"--url", cluster.url(), "audit"}), HasSubstr("locks held: 2"));
     output_of({"--url", cluster.url(), "break", "--yes", "a"});
     output_of({"--url", cluster.url(), "break", "--yes", "{b}:counter"}, 64);

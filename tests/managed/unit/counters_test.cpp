@@ -1,4 +1,4 @@
-// Tests the accessors and the Prometheus output of tranca::counters.
+// Tests the accessors and the Prometheus output of tranca::managed::counters.
 #include <regex>
 
 namespace tranca::testing {

@@ -1,7 +1,7 @@
 // Tests which errors are retried, and how a stream ID is converted to a fencing token.
 #include <tranca/managed/detail/runtime/broadcast.hpp>
 
-namespace tranca::detail {
+namespace tranca::managed::detail {
 namespace {
 
 TEST(Failure, TemporaryErrorsAreRetried) {
@@ -85,4 +85,4 @@ TEST(Fence, RejectsInvalidStreamId) {
 }
 
 }  // namespace
-}  // namespace tranca::detail
+}  // namespace tranca::managed::detail

@@ -24,4 +24,4 @@ if(NOT "${launcher}" STREQUAL "${CMAKE_CXX_COMPILER_LAUNCHER}")
 endif()
 
 add_executable(consumer ../find_package/main.cpp ../find_package/sloppy.cpp)
-target_link_libraries(consumer PRIVATE tranca::tranca)
+target_link_libraries(consumer PRIVATE tranca::managed)

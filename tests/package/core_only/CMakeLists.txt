@@ -7,11 +7,11 @@ set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
 add_compile_options(-pedantic-errors -Werror -Wpadded) # The last one fires for almost any header.
 
 if(TRANCA_SOURCE_DIR)
-  set(TRANCA_BUILD_CLIENT OFF)
+  set(TRANCA_BUILD_MANAGED OFF)
   add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 else()
   find_package(tranca REQUIRED)
 endif()
 
 add_executable(consumer main.cpp)
-target_link_libraries(consumer PRIVATE tranca::basic)
+target_link_libraries(consumer PRIVATE tranca::tranca)

@@ -2,11 +2,11 @@
 
 #include <tranca/tranca.hpp>
 
-static_assert(__cplusplus == 201703L, "tranca::basic must not raise the language standard");
+static_assert(__cplusplus == 201703L, "tranca::tranca must not raise the language standard");
 
 int main() try {
-    tranca::basic::connection redis{[] { return redisConnectUnix("/no/such/socket"); }};
-    const auto held = tranca::basic::guarded_semaphore{redis, "thing", 1}.acquire();
+    tranca::connection redis{[] { return redisConnectUnix("/no/such/socket"); }};
+    const auto held = tranca::guarded_semaphore{redis, "thing", 1}.acquire();
     return 1;
 } catch (const tranca::error& failure) {
     std::puts(failure.what());

@@ -5,11 +5,11 @@ project(consumer LANGUAGES CXX)
 find_package(tranca 3.0 REQUIRED)
 
 add_executable(consumer main.cpp sloppy.cpp)
-target_link_libraries(consumer PRIVATE tranca::tranca)
+target_link_libraries(consumer PRIVATE tranca::managed)
 
 add_library(plugin MODULE plugin.cpp)
-target_link_libraries(plugin PRIVATE tranca::tranca)
+target_link_libraries(plugin PRIVATE tranca::managed)
 target_link_options(plugin PRIVATE -Wl,--no-undefined)
 
 add_executable(host host.cpp)
-target_link_libraries(host PRIVATE tranca::tranca ${CMAKE_DL_LIBS})
+target_link_libraries(host PRIVATE tranca::managed ${CMAKE_DL_LIBS})

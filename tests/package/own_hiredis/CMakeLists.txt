@@ -17,4 +17,4 @@ add_compile_options(-Werror=padded)
 add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 
 add_executable(consumer ../find_package/main.cpp)
-target_link_libraries(consumer PRIVATE tranca::tranca hiredis::hiredis)
+target_link_libraries(consumer PRIVATE tranca::managed hiredis::hiredis)

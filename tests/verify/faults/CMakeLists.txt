@@ -15,7 +15,7 @@ tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
 add_library(tranca_faults_client STATIC gray_failure.cpp worker.cpp workload.cpp)
-target_link_libraries(tranca_faults_client PUBLIC tranca::tranca tranca_faults_checker)
+target_link_libraries(tranca_faults_client PUBLIC tranca::managed tranca_faults_checker)
 
 # The client process, and the runner that starts servers and clients and injects the faults.
 add_executable(tranca_faults_worker worker_main.cpp)

@@ -19,7 +19,7 @@ struct any_guard {
 
     // At least one of these is empty.
     guard client_tier{};
-    basic::guard basic_tier{};
+    tranca::guard basic_tier{};
 };
 
 }  // namespace tranca::faults_test

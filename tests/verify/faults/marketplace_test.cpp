@@ -33,19 +33,19 @@ return count == redis.call('HLEN', 'funds') and '' or 'an item is missing'
 )lua";
 
 struct basic_tier {
-    basic::guard acquire(const std::string& item, const command_list& /*reads*/) {
-        return basic::px_lock{redis, item, {.ttl = ttl}}.acquire();
+    tranca::guard acquire(const std::string& item, const command_list& /*reads*/) {
+        return tranca::px_lock{redis, item, {.ttl = ttl}}.acquire();
     }
 
-    basic::connection redis;
+    tranca::connection redis;
 };
 
 struct basic_tier_with_reading {
-    basic::guard acquire(const std::string& item, const command_list& reads) {
-        return basic::px_lock{redis, item, {.ttl = ttl}}.reading(reads).acquire();
+    tranca::guard acquire(const std::string& item, const command_list& reads) {
+        return tranca::px_lock{redis, item, {.ttl = ttl}}.reading(reads).acquire();
     }
 
-    basic::connection redis;
+    tranca::connection redis;
 };
 
 struct client_tier {

@@ -14,7 +14,7 @@ class Orphans : public ::testing::TestWithParam<connection_type> {
 protected:
     /// Runs the workers through one fault, and returns the violations.
     std::vector<std::string> run_round(bool abandons = false) {
-        auto in_use = basic::px_lock{redis, "in use", {1h}}.acquire();
+        auto in_use = tranca::px_lock{redis, "in use", {1h}}.acquire();
         {
             std::vector<std::jthread> workers;
             for (int i = 0; i < thread_count; ++i)
@@ -52,8 +52,8 @@ private:
     void run_job(std::mt19937_64& random, bool abandons) {
         const auto name = "job" + std::to_string(random() % 4);
         const bool is_permit = random() % 2 == 0;
-        auto held = is_permit ? basic::atomic_semaphore{redis, name, 2, {1h}}.try_acquire_for(50ms)
-                              : basic::px_lock{redis, name, {1h}}.try_acquire_for(50ms);
+        auto held = is_permit ? tranca::atomic_semaphore{redis, name, 2, {1h}}.try_acquire_for(50ms)
+                              : tranca::px_lock{redis, name, {1h}}.try_acquire_for(50ms);
         if (!held) return;
         std::this_thread::sleep_for(milliseconds{random() % 40});
         if (abandons) return held.abandon();
@@ -93,15 +93,15 @@ private:
         return context;
     }
 
-    [[nodiscard]] basic::connection connect() {
-        if (GetParam() == connection_type::pool) return basic::connection{pool_.adapter()};
-        return basic::connection{{.port = proxy.where().port, .password = "s3cret", .command_timeout = timeout}};
+    [[nodiscard]] tranca::connection connect() {
+        if (GetParam() == connection_type::pool) return tranca::connection{pool_.adapter()};
+        return tranca::connection{{.port = proxy.where().port, .password = "s3cret", .command_timeout = timeout}};
     }
 
     redis_server server{{.arguments = {"--appendonly", "yes"}, .password = "s3cret"}};
     tcp_proxy proxy{server.tcp()};
     context_pool pool_{[this] { return log_in(); }, thread_count};
-    basic::connection redis = connect();
+    tranca::connection redis = connect();
     std::mt19937_64 random_{seed("orphans")};
     std::atomic<std::int64_t> acknowledged_{0}, in_doubt_{0};
 };

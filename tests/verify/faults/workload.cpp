@@ -30,13 +30,13 @@ workload::workload(workload_settings settings, const client_options& options) : 
                         quorum_options{.lease = lease_, .time_limit = settings_.time_limit});
 }
 
-basic::connection& workload::connection_of_this_thread() const {
+tranca::connection& workload::connection_of_this_thread() const {
     const auto& where = redis().where();
-    const basic::connection_options options{.host = where.host,
-                                            .port = where.port,
-                                            .unix_socket = where.path,
-                                            .connect_timeout = where.connect_timeout,
-                                            .command_timeout = where.command_timeout};
+    const tranca::connection_options options{.host = where.host,
+                                             .port = where.port,
+                                             .unix_socket = where.path,
+                                             .connect_timeout = where.connect_timeout,
+                                             .command_timeout = where.command_timeout};
     const std::lock_guard lock{connections_mutex_};
     return connections_.try_emplace(std::this_thread::get_id(), options).first->second;
 }
@@ -105,14 +105,15 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         return {{name},
                 quorum_mutex{
                     std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
-    if (kind == "px") return {{name}, share(basic::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
+    if (kind == "px")
+        return {{name}, share(tranca::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
     if (kind == "atomic_semaphore") {
-        const basic::atomic_semaphore calls{connection_of_this_thread(), name, settings_.limit, {settings_.ttl}};
+        const tranca::atomic_semaphore calls{connection_of_this_thread(), name, settings_.limit, {settings_.ttl}};
         return {{name}, share(calls), 1};
     }
     if (kind == "guarded_semaphore")
         return {{name},
-                share(basic::guarded_semaphore{
+                share(tranca::guarded_semaphore{
                     connection_of_this_thread(), name, settings_.limit, {.ttl = settings_.ttl}, {.ttl = 300ms}}),
                 1};
     throw std::runtime_error{"unknown kind of lock: " + kind};
@@ -126,13 +127,13 @@ turn workload::exclusive_turn(const lease_options& lease, const replicas& wanted
     };
     if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease, .replicas = wanted}});
     if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease, .replicas = wanted}});
-    if (kind == "naive") return turn_on(share(basic::naive_lock{connection_of_this_thread(), name}));
+    if (kind == "naive") return turn_on(share(tranca::naive_lock{connection_of_this_thread(), name}));
     if (kind == "numbered")
         return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true, .replicas = wanted}}, 1);
     if (kind == "clock_semaphore") {
         const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
         return turn_on(
-            share(basic::clock_semaphore{connection_of_this_thread(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}),
+            share(tranca::clock_semaphore{connection_of_this_thread(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}),
             1);
     }
     if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};

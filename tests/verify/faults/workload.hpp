@@ -37,6 +37,11 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
 
 namespace tranca::faults_test {
 
+using namespace managed;
+using managed::acquirable;
+using managed::guard;
+using managed::semaphore_options;
+
 /// How often the clients request a lock.
 ///
 ///   dense   The lock is always contended.
@@ -91,7 +96,7 @@ inline constexpr const char* large_value_key = "large_value";
 /// An executor that runs a completion on the library's thread.
 inline void run_inline(const std::function<void()>& completion) { completion(); }
 
-using first_lock = std::shared_ptr<const basic::acquirable>;
+using first_lock = std::shared_ptr<const tranca::acquirable>;
 
 /// The lock and options for one acquisition.
 struct turn {
@@ -115,7 +120,7 @@ public:
     [[nodiscard]] client& redis() const { return clients_.front(); }
 
 private:
-    [[nodiscard]] basic::connection& connection_of_this_thread() const;
+    [[nodiscard]] tranca::connection& connection_of_this_thread() const;
     [[nodiscard]] lease_options random_lease(std::mt19937_64& random) const;
     [[nodiscard]] turn make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
                                  std::mt19937_64& random) const;
@@ -124,7 +129,7 @@ private:
     lease_options lease_;
     mutable std::vector<client> clients_;
     mutable std::mutex connections_mutex_;
-    mutable std::map<std::thread::id, basic::connection> connections_;
+    mutable std::map<std::thread::id, tranca::connection> connections_;
     std::optional<quorum_mutex> quorum_;  // reused because it remembers its last fencing token
 };
 

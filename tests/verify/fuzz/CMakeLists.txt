@@ -6,12 +6,12 @@ if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
 endif()
 
 # Instrument the library too, so that its coverage guides the fuzzer.
-target_compile_options(tranca PRIVATE -fsanitize=fuzzer-no-link)
+target_compile_options(tranca_managed PRIVATE -fsanitize=fuzzer-no-link)
 
 add_custom_target(fuzzers)
 foreach(target endpoint key reply reply_stream lock_reply notification)
   add_executable(fuzz_${target} ${target}.cpp)
-  target_link_libraries(fuzz_${target} PRIVATE tranca::tranca Hiredis::hiredis)
+  target_link_libraries(fuzz_${target} PRIVATE tranca::managed Hiredis::hiredis)
   target_include_directories(fuzz_${target} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_compile_options(fuzz_${target} PRIVATE -fsanitize=fuzzer)
   target_link_options(fuzz_${target} PRIVATE -fsanitize=fuzzer)

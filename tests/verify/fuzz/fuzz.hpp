@@ -10,10 +10,14 @@
 #include <string_view>
 
 #include <tranca/error.hpp>
+#include <tranca/managed/detail/config.hpp>
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 namespace tranca::fuzz {
+
+using namespace managed;
+namespace detail = managed::detail;
 
 inline void require(bool holds, const char* what) {
     if (holds) return;

@@ -11,7 +11,7 @@ body try_lock(std::chrono::milliseconds ttl = long_ttl) {
     return [ttl](worker& self) { hold_if_free(self, Lock{self.basic_connection(), "thing", {.ttl = ttl}}); };
 }
 
-void try_naive_lock(worker& self) { hold_if_free(self, basic::naive_lock{self.basic_connection(), "thing"}); }
+void try_naive_lock(worker& self) { hold_if_free(self, tranca::naive_lock{self.basic_connection(), "thing"}); }
 
 // Each client has read the clock a second after the one before it.
 template <class Semaphore>
@@ -22,10 +22,10 @@ void try_semaphore(worker& self, const auto&... more_options) {
     hold_if_free(self, Semaphore{self.basic_connection(), "thing", 1, {.ttl = 1h, .now = now}, more_options...},
                  mode::counted);
 }
-void try_clock_semaphore(worker& self) { try_semaphore<basic::clock_semaphore>(self); }
-void try_fair_semaphore(worker& self) { try_semaphore<basic::fair_semaphore>(self); }
+void try_clock_semaphore(worker& self) { try_semaphore<tranca::clock_semaphore>(self); }
+void try_fair_semaphore(worker& self) { try_semaphore<tranca::fair_semaphore>(self); }
 void try_guarded_semaphore(worker& self) {
-    try_semaphore<basic::guarded_semaphore>(self, basic::helper_lock_options{.ttl = long_ttl, .wait = 0ms});
+    try_semaphore<tranca::guarded_semaphore>(self, tranca::helper_lock_options{.ttl = long_ttl, .wait = 0ms});
 }
 
 scenario basic_lock_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
@@ -50,22 +50,23 @@ TEST_F(InterleavedBasic, NaiveLockIsHeldForeverAfterACrash) {
 }
 
 TEST_F(InterleavedBasic, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
-    expect_violation(basic_lock_scenario("timeout_lock, a crash", {try_lock<basic::timeout_lock>()}, {{action::crash}}),
-                     "lock:thing has no TTL");
+    expect_violation(
+        basic_lock_scenario("timeout_lock, a crash", {try_lock<tranca::timeout_lock>()}, {{action::crash}}),
+        "lock:thing has no TTL");
 }
 
 // A waiter sets its own shorter TTL on a lock whose owner has not set one yet. The lock expires and the owner's late
 // EXPIRE hits the next holder's lock, while the owner still relies on its 60 seconds.
 TEST_F(InterleavedBasic, TimeoutLockIsHeldByTwoAfterALateExpire) {
-    const auto briefly = try_lock<basic::timeout_lock>(10s);
-    auto setup = basic_lock_scenario("timeout_lock, two TTLs", {try_lock<basic::timeout_lock>(60s), briefly, briefly},
+    const auto briefly = try_lock<tranca::timeout_lock>(10s);
+    auto setup = basic_lock_scenario("timeout_lock, two TTLs", {try_lock<tranca::timeout_lock>(60s), briefly, briefly},
                                      {{action::expiry}});
     setup.symmetric = false;
     expect_violation(setup, "two hold it");
 }
 
 TEST_F(InterleavedBasic, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
-    const auto try_it = try_lock<basic::px_lock>();
+    const auto try_it = try_lock<tranca::px_lock>();
     expect_no_violation(basic_lock_scenario("px_lock", times(3, try_it)));
     expect_no_violation(basic_lock_scenario("px_lock, one fault", times(3, try_it), one_fault));
     expect_no_violation_in_a_sample(basic_lock_scenario("px_lock, two faults", times(2, try_it), two_faults));
@@ -73,7 +74,7 @@ TEST_F(InterleavedBasic, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
 
 TEST_F(InterleavedBasic, PxLockIsHeldByTwoIfItsHolderDoesNotCheckItsGuard) {
     auto setup = basic_lock_scenario("px_lock, a holder that does not check its guard",
-                                     times(2, try_lock<basic::px_lock>()), {{action::expiry}});
+                                     times(2, try_lock<tranca::px_lock>()), {{action::expiry}});
     setup.ignores_expiry = true;
     expect_violation(setup, "two hold it");
 }
@@ -108,7 +109,8 @@ TEST_F(InterleavedBasic, GuardedSemaphoreIsBusyAfterACrashAlthoughItsPermitIsFre
 
 scenario atomic_semaphore_scenario(const std::string& name, std::int64_t limit, fault_budget faults) {
     const auto try_it = [limit](worker& self) {
-        hold_if_free(self, basic::atomic_semaphore{self.basic_connection(), "thing", limit, {long_ttl}}, mode::counted);
+        hold_if_free(self, tranca::atomic_semaphore{self.basic_connection(), "thing", limit, {long_ttl}},
+                     mode::counted);
     };
     const std::string key = "atomic-semaphore:thing";
     return {.name = "atomic_semaphore, " + name,

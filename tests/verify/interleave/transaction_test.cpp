@@ -11,7 +11,7 @@ using InterleavedTransaction = Interleaved;
 
 request append_command(const guard&, const std::string& entry) { return request{"RPUSH", "log", entry}; }
 
-std::vector<basic::connection::arguments> append_command(const basic::guard&, const std::string& entry) {
+std::vector<tranca::connection::arguments> append_command(const tranca::guard&, const std::string& entry) {
     return {{"RPUSH", "log", entry}};
 }
 
@@ -40,8 +40,8 @@ void append_and_commit(worker& self, auto held) {
     append_at(self, length + 1, [&](const std::string& entry) { held.commit(append_command(held, entry)); });
 }
 
-basic::guard try_px_lock(worker& self) {
-    return basic::px_lock{self.basic_connection(), "thing", {.ttl = long_ttl}}.try_acquire();
+tranca::guard try_px_lock(worker& self) {
+    return tranca::px_lock{self.basic_connection(), "thing", {.ttl = long_ttl}}.try_acquire();
 }
 
 void commit_under_px_lock(worker& self) { append_and_commit(self, try_px_lock(self)); }

@@ -122,7 +122,7 @@ void worker::holds(const guard& held, hold claim) {
     enter(claim, static_cast<bool>(held), held.safe_until());
 }
 
-void worker::holds(const basic::guard& held, const hold& claim) {
+void worker::holds(const tranca::guard& held, const hold& claim) {
     enter(claim, static_cast<bool>(held), held.safe_until());
 }
 

@@ -19,6 +19,14 @@
 
 namespace tranca::interleave {
 
+using namespace managed;
+using namespace managed::detail;
+namespace testing = tranca::testing;
+namespace detail = managed::detail;
+using managed::acquirable;
+using managed::guard;
+using managed::semaphore_options;
+
 // State shared by all clients of a schedule.
 struct shared_state {
     const scenario& setup;
@@ -37,14 +45,14 @@ public:
 
     // Called by the client code of a scenario.
     client& redis() { return redis_; }
-    basic::connection& basic_connection() { return basic_connection_; }
+    tranca::connection& basic_connection() { return basic_connection_; }
     testing::raw_client& raw() { return shared_.raw; }  // bypasses the gate, so a command is not a step
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
     void record_busy();
     void gives_up();                            // a violation unless a stop was requested
     void holds(const guard& held, hold claim);  // until the next claim, or until the lease expires
-    void holds(const basic::guard& held, const hold& claim);
+    void holds(const tranca::guard& held, const hold& claim);
 
     void holds_until_next_request(const auto& held, const hold& claim) {
         holds(held, claim);
@@ -92,7 +100,7 @@ private:
     std::size_t number_;
     gate gate_;
     client redis_;
-    basic::connection basic_connection_{[this] { return connect_to_gate(); }};
+    tranca::connection basic_connection_{[this] { return connect_to_gate(); }};
     std::promise<void> frees_io_thread_;
     stepped_thread thread_;
 

@@ -19,14 +19,14 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Lets a command_function return anything that a reply can own, although a reply takes ownership only explicitly.
-struct forwarded_reply : basic::reply {
-    template <class Result, class = std::enable_if_t<std::is_constructible_v<basic::reply, Result>>>
+struct forwarded_reply : reply {
+    template <class Result, class = std::enable_if_t<std::is_constructible_v<reply, Result>>>
     forwarded_reply(Result result) : reply(std::move(result)) {}
     forwarded_reply(void* result) : reply(static_cast<redisReply*>(result)) {}
 };
 
 /// Restores an error reply that another client has turned into an exception.
-[[nodiscard]] inline basic::reply make_error_reply(std::string_view message) {
+[[nodiscard]] inline reply make_error_reply(std::string_view message) {
     struct reply_with_text : redisReply {
         std::string text;
     };
@@ -35,7 +35,7 @@ struct forwarded_reply : basic::reply {
     result->type = REDIS_REPLY_ERROR;
     result->str = result->text.data();
     result->len = result->text.size();
-    return basic::reply{result};
+    return reply{result};
 }
 
 /// A session that passes each command to a function of the application.
@@ -46,9 +46,9 @@ public:
     forwarding_session(function run, bool may_resend, bool is_thread_safe)
         : run_(std::move(run)), may_resend_(may_resend), is_thread_safe_(is_thread_safe) {}
 
-    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
-                                       const hiredis::undo_command& /*undo*/) override {
-        std::vector<basic::reply> replies;
+    std::vector<reply> pipeline(const std::vector<command_words>& commands,
+                                const hiredis::undo_command& /*undo*/) override {
+        std::vector<reply> replies;
         try {
             for (const auto& each : commands)
                 replies.push_back(send(each));
@@ -60,7 +60,7 @@ public:
     }
 
     // MULTI and EXEC could reach different connections of a pool.
-    basic::reply transaction(std::vector<command_words> commands, const hiredis::undo_command& /*undo*/) override {
+    reply transaction(std::vector<command_words> commands, const hiredis::undo_command& /*undo*/) override {
         const auto script = std::string{run_commands_function} + "return (run_commands(1))";
         const scripted_transaction request{commands, {}, {}};
         auto replies = command(request.eval(script));
@@ -77,10 +77,10 @@ public:
     bool is_thread_safe() const noexcept override { return is_thread_safe_; }
 
 private:
-    basic::reply send(const command_words& words) {
+    reply send(const command_words& words) {
         const os::sigpipe_guard no_sigpipe{os::no_socket};  // Clients that use hiredis leave that to their callers.
         try {
-            basic::reply result = run_(words, routing_key_of(words));
+            reply result = run_(words, routing_key_of(words));
             last_reply_ = os::time_with_suspensions();
             return result;
         } catch (const error&) {

@@ -20,9 +20,8 @@ inline constexpr milliseconds lent_context_timeout{30'000};
 
 /// Returns one reply per command, as round_trip() does. An unread "OK" to one of the application's commands would look
 /// like a granted lock, so a leading ECHO proves that the replies after it are ours.
-[[nodiscard]] inline std::vector<basic::reply> lent_round_trip(redisContext& context,
-                                                               std::vector<command_words> commands,
-                                                               const undo_command& undo) {
+[[nodiscard]] inline std::vector<reply> lent_round_trip(redisContext& context, std::vector<command_words> commands,
+                                                        const undo_command& undo) {
     require_usable(&context, "redisContext");
     const auto own_timeout = os::receive_timeout(context.fd);
     const auto timeout = own_timeout > milliseconds::zero() ? own_timeout : lent_context_timeout;

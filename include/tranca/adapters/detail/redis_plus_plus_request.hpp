@@ -21,7 +21,7 @@ public:
     }
 
     template <class Client>
-    basic::reply run(Client& client, std::string_view key) {
+    reply run(Client& client, std::string_view key) {
         try {
             return exchange(client, sw::redis::StringView{key.data(), key.size()});
         } catch (const sw::redis::Error& failure) {
@@ -39,16 +39,16 @@ private:
 
     // Carries a reply out of RedisCluster::command(), which would otherwise wait for it again.
     struct answered {
-        basic::reply result;
+        reply result;
     };
 
-    basic::reply exchange(sw::redis::Redis& client, sw::redis::StringView /*key*/) {
-        return basic::reply{client.command([this](sw::redis::Connection& server) { send(server); })};
+    reply exchange(sw::redis::Redis& client, sw::redis::StringView /*key*/) {
+        return reply{client.command([this](sw::redis::Connection& server) { send(server); })};
     }
 
     // RedisCluster calls its function again after a redirect, but also after a lost reply. The function can tell the
     // two apart only if it reads the reply itself.
-    basic::reply exchange(sw::redis::RedisCluster& client, sw::redis::StringView key) {
+    reply exchange(sw::redis::RedisCluster& client, sw::redis::StringView key) {
         try {
             client.command([this](sw::redis::Connection& node, sw::redis::StringView) { send_and_receive(node); }, key);
         } catch (const answered& answer) {
@@ -63,7 +63,7 @@ private:
         if (lost_reply_) throw error{*lost_reply_};
         send(node);
         try {
-            throw answered{basic::reply{node.recv()}};
+            throw answered{reply{node.recv()}};
         } catch (const sw::redis::Error& failure) {
             if (is<sw::redis::RedirectionError>(failure)) progress_ = progress::redirected;
             if (!is<sw::redis::ReplyError>(failure)) lost_reply_ = translate(failure);
@@ -120,7 +120,7 @@ void discard_idle_connections(Client& client, std::string_view key) {
 
 /// A restart, failover or silent drop affects the whole pool, so a retry would just find the next broken connection.
 template <class Client>
-basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) {
+reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) {
     try {
         auto result = redis_plus_plus_request{words}.run(client, key);
         if (!result.is_error()) return result;

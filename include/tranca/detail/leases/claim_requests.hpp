@@ -18,19 +18,19 @@ public:
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
-    basic::reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
+    reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
 
-    basic::reply transaction(std::vector<command_words> commands) {
+    reply transaction(std::vector<command_words> commands) {
         return answered(store_.redis.transaction(std::move(commands), undo_));
     }
 
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
-    std::optional<basic::reply> replies;  ///< What the algorithm has read for guard::replies().
+    std::optional<reply> replies;  ///< What the algorithm has read for guard::replies().
 
 private:
-    basic::reply answered(basic::reply result) noexcept {
+    reply answered(reply result) noexcept {
         has_begun_ = true;
         return result;
     }

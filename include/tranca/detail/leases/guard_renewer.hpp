@@ -51,7 +51,7 @@ private:
 class guard_renewer {
 public:
     /// Takes over `held`, which must not be empty, unless its connection is not thread-safe.
-    explicit guard_renewer(basic::guard& held) : store_(held.store_), lease_(end_of(held)) {
+    explicit guard_renewer(guard& held) : store_(held.store_), lease_(end_of(held)) {
         if (!store_->redis.is_thread_safe())
             throw store_->cannot("renew", {errc::invalid_argument, "the connection is not known to be thread-safe"});
         held_ = std::move(held);
@@ -72,7 +72,7 @@ public:
     [[nodiscard]] bool is_inherited() const noexcept { return process_ != os::cached_process_id(); }
 
     /// Returns the guard for reading what no renewal changes, such as its owner token.
-    [[nodiscard]] const basic::guard& held() const noexcept { return held_; }
+    [[nodiscard]] const guard& held() const noexcept { return held_; }
 
     /// Returns the rest of the lease, which is zero once it has ended. Never blocks.
     [[nodiscard]] std::chrono::nanoseconds time_left() const noexcept {
@@ -102,7 +102,7 @@ public:
 
     /// Ends the lease and the renewals, and waits for one that is in progress. Returns the guard, which the caller then
     /// has to itself.
-    basic::guard& give_up() noexcept {
+    guard& give_up() noexcept {
         const bool was_valid = lease_.is_valid(os::time_with_suspensions());
         lease_.give_up();
         const std::lock_guard lock{mutex_};
@@ -125,7 +125,7 @@ private:
         const std::lock_guard<std::mutex> lock;
     };
 
-    [[nodiscard]] static std::chrono::nanoseconds end_of(const basic::guard& held) noexcept {
+    [[nodiscard]] static std::chrono::nanoseconds end_of(const guard& held) noexcept {
         return held.is_released() ? std::chrono::nanoseconds::zero() : held.lease_.end;
     }
 
@@ -164,7 +164,7 @@ private:
 
     std::mutex mutex_;
     std::condition_variable changed_;
-    basic::guard held_;
+    guard held_;
     std::thread thread_;
 };
 

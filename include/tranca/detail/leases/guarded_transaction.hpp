@@ -31,7 +31,7 @@ public:
 
     /// Returns the replies from run_commands() and whether the lock was released, or nil if the lock is not held. The
     /// request is repeated only if it has certainly not run.
-    [[nodiscard]] basic::reply send() const {
+    [[nodiscard]] reply send() const {
         constexpr std::string_view check_and_run = R"lua(
 if redis.pcall('GET', KEYS[1]) ~= ARGV[1] then return nil end
 local replies, succeeded = run_commands(3)
@@ -51,7 +51,7 @@ return {replies, deleted == 1 and 1 or 0}
     }
 
 private:
-    [[nodiscard]] basic::reply run(const std::string& script) const {
+    [[nodiscard]] reply run(const std::string& script) const {
         auto result = lock_.redis.pipeline({arguments_.eval(script)}).front();
         if (!result.is_error()) return result;
         throw hiredis::to_error(result.text(), may_follow_execution(result.text()) ? effect::in_doubt : effect::none);

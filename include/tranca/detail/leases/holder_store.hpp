@@ -101,8 +101,7 @@ public:
     const std::string key;
 
 protected:
-    holder_store(basic::connection& server, std::string_view prefix, std::string_view name,
-                 std::optional<lease_terms> terms)
+    holder_store(connection& server, std::string_view prefix, std::string_view name, std::optional<lease_terms> terms)
         : redis(*server.session_), key(std::string{prefix}.append(name)), failures_(server.failures_), terms_(terms) {
         constexpr std::size_t max_key_size = 1024 * 1024;
         if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");

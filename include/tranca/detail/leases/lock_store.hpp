@@ -13,10 +13,10 @@ namespace detail {
 /// A string key that holds the owner token, as all three basic locks use.
 class lock_store final : public holder_store {
 public:
-    lock_store(basic::connection& server, std::string_view name, const basic::naive_lock_options& options)
+    lock_store(connection& server, std::string_view name, const naive_lock_options& options)
         : holder_store(server, options.prefix, name, std::nullopt) {}
 
-    lock_store(basic::connection& server, std::string_view name, const basic::lock_options& options)
+    lock_store(connection& server, std::string_view name, const lock_options& options)
         : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 

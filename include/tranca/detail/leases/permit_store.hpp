@@ -13,7 +13,7 @@ namespace detail {
 /// Produces the scores of permits, which are seconds since 1970 as in *Redis in Action*.
 class permit_clock {
 public:
-    explicit permit_clock(const basic::semaphore_options& options) : read_(options.now), ttl_(options.ttl) {}
+    explicit permit_clock(const semaphore_options& options) : read_(options.now), ttl_(options.ttl) {}
 
     [[nodiscard]] std::string now() const { return score(milliseconds::zero()); }
     [[nodiscard]] std::string one_ttl_ago() const { return score(ttl_); }
@@ -26,7 +26,7 @@ private:
                "e-6";
     }
 
-    basic::wall_clock read_;
+    wall_clock read_;
     milliseconds ttl_;
 };
 
@@ -34,7 +34,7 @@ private:
 class permit_store final : public holder_store {
 public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
-    permit_store(basic::connection& server, std::string_view name, const basic::semaphore_options& options,
+    permit_store(connection& server, std::string_view name, const semaphore_options& options,
                  std::string order_key = {})
         : holder_store(server, "", name, lease_terms{options.ttl, options.margin}),
           order_key_(std::move(order_key)),

@@ -14,7 +14,7 @@ inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
 /// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
-inline void validate(const basic::connection_options& options) {
+inline void validate(const connection_options& options) {
     const auto require = [](bool is_valid, const char* rule) {
         if (!is_valid) throw error(errc::invalid_argument, rule);
     };
@@ -33,13 +33,13 @@ inline void validate(const basic::connection_options& options) {
 }
 
 /// Throws unless a reply to PING shows that the server accepts requests. An ACL may deny the command itself.
-inline void check_pong(const basic::reply& pong) {
+inline void check_pong(const reply& pong) {
     if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
 }
 
 /// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A full
 /// server accepts a connection before it rejects it, which would fail a request that another context could have served.
-inline void handshake(redisContext& context, const basic::connection_options& options, bool must_test) {
+inline void handshake(redisContext& context, const connection_options& options, bool must_test) {
     const auto database = std::to_string(options.database);
     std::vector<command_words> commands;
     if (!options.user.empty()) commands.push_back({"AUTH", options.user, options.password});
@@ -80,7 +80,7 @@ template <class Connect>
 }
 
 /// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among them.
-[[nodiscard]] inline std::vector<os::numeric_address> resolve(const basic::connection_options& options,
+[[nodiscard]] inline std::vector<os::numeric_address> resolve(const connection_options& options,
                                                               const os::numeric_address& preferred) {
     const auto answer = os::look_up(options.host, options.port);
     auto addresses = os::ipv4_first(answer);
@@ -90,7 +90,7 @@ template <class Connect>
     return addresses;
 }
 
-/// A context that a basic::connection has opened for itself. The context is never exposed, so one that was opened from
+/// A context that a connection has opened for itself. The context is never exposed, so one that was opened from
 /// options cannot be using TLS, and only those take write_path::socket.
 class owned_context {
 public:
@@ -98,7 +98,7 @@ public:
     ///
     /// @param previous The address of the previous context, or an empty one to start afresh.
     /// @param is_addition Whether other contexts are open, so that this one has to use their address.
-    owned_context(const basic::connection_options& options, const os::numeric_address& previous, bool is_addition)
+    owned_context(const connection_options& options, const os::numeric_address& previous, bool is_addition)
         : timeout_(options.command_timeout), path_(write_path::socket) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
@@ -112,16 +112,16 @@ public:
         : context_(adopt([&] { return call(factory); }, "the context factory")),
           timeout_(os::receive_timeout(context_->fd)) {
         if (timeout_ == milliseconds::zero()) {
-            timeout_ = basic::default_timeout;
+            timeout_ = default_timeout;
             ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
         }
-        basic::connection_options without_login;
+        connection_options without_login;
         without_login.command_timeout = timeout_;
         handshake(*context_, without_login, is_addition);
     }
 
     /// Returns one reply per command, as round_trip() does.
-    [[nodiscard]] std::vector<basic::reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
+    [[nodiscard]] std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
         auto replies = round_trip(*context_, commands, timeout_, undo, path_);
         invalidate_if_demoted(*context_, commands, replies);
         return replies;
@@ -135,13 +135,13 @@ public:
     [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
 
 private:
-    void connect_to_socket(const basic::connection_options& options) {
+    void connect_to_socket(const connection_options& options) {
         const auto timeout = os::to_timeval(options.connect_timeout);
         const auto connect = [&] { return ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout); };
         context_ = adopt(connect, printable(options.unix_socket));
     }
 
-    void connect_to_host(const basic::connection_options& options, const std::vector<os::numeric_address>& addresses) {
+    void connect_to_host(const connection_options& options, const std::vector<os::numeric_address>& addresses) {
         const auto server = printable(options.host + ':' + std::to_string(options.port));
         const auto connect = [&] { return connect_tcp(addresses, options.connect_timeout, server, address_); };
         context_ = adopt(connect, server);

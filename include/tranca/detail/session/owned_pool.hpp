@@ -25,7 +25,7 @@ namespace detail {
 /// too, so the pool closes them and starts a new generation.
 class owned_pool final : public session {
 public:
-    explicit owned_pool(const basic::connection_options& options)
+    explicit owned_pool(const connection_options& options)
         : owned_pool(options.max_connections, options.command_timeout) {
         hiredis::validate(options);
         open_ = [options](const os::numeric_address& previous, bool is_addition) {
@@ -33,15 +33,15 @@ public:
         };
     }
 
-    owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, basic::default_timeout) {
+    owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, default_timeout) {
         if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
         open_ = [factory = std::move(factory)](const os::numeric_address& /*previous*/, bool is_addition) {
             return hiredis::owned_context{factory, is_addition};
         };
     }
 
-    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
-                                       const hiredis::undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands,
+                                const hiredis::undo_command& undo) override {
         for (;;) {
             request use{state_.get()};
             const bool is_reused = lend(use);

@@ -151,9 +151,9 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
 }
 
 /// Waits for the next reply. It reads once more after the deadline, in case this process was paused.
-[[nodiscard]] inline basic::reply receive(redisContext& context, clock::time_point deadline) {
+[[nodiscard]] inline reply receive(redisContext& context, clock::time_point deadline) {
     for (bool is_overdue = false;;) {
-        if (auto* const next = take_buffered_reply(context)) return basic::reply{next};
+        if (auto* const next = take_buffered_reply(context)) return reply{next};
         if (is_overdue) throw error(errc::timeout, "waiting for Redis", effect::in_doubt);
         const auto timeout = poll_timeout_until(deadline);
         is_overdue = timeout == milliseconds::zero();
@@ -173,9 +173,9 @@ inline void send_without_waiting(redisContext& context, const arguments& command
 
 /// Waits for `count` replies. If they time out, `undo` follows the commands on the same socket, so that a stalled server
 /// runs it right after them. Another connection might not even get past AUTH.
-[[nodiscard]] inline std::vector<basic::reply> receive_all(redisContext& context, std::size_t count,
-                                                           clock::time_point deadline, const undo_command& undo) {
-    std::vector<basic::reply> replies;
+[[nodiscard]] inline std::vector<reply> receive_all(redisContext& context, std::size_t count,
+                                                    clock::time_point deadline, const undo_command& undo) {
+    std::vector<reply> replies;
     replies.reserve(count);
     try {
         while (replies.size() < count) {
@@ -191,10 +191,9 @@ inline void send_without_waiting(redisContext& context, const arguments& command
 
 /// Returns one reply per command, including error replies. If it throws after it has begun to write, the context is left
 /// in its error state.
-[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
-                                                          const std::vector<command_words>& commands,
-                                                          milliseconds timeout, const undo_command& undo = {},
-                                                          write_path path = write_path::hiredis) {
+[[nodiscard]] inline std::vector<reply> round_trip(redisContext& context, const std::vector<command_words>& commands,
+                                                   milliseconds timeout, const undo_command& undo = {},
+                                                   write_path path = write_path::hiredis) {
     const auto request = encode(commands);
     std::optional<os::sigpipe_guard> no_sigpipe;  // Also covers the replies, because with TLS, reading may write.
     if (path == write_path::hiredis) no_sigpipe.emplace(context.fd);
@@ -213,7 +212,7 @@ inline void send_without_waiting(redisContext& context, const arguments& command
 
 /// Invalidates the context after an error such as READONLY, because a new connection may reach the new master.
 inline void invalidate_if_demoted(redisContext& context, const std::vector<command_words>& commands,
-                                  const std::vector<basic::reply>& replies) {
+                                  const std::vector<reply>& replies) {
     for (std::size_t i = 0; i < replies.size(); ++i) {
         if (!replies[i].is_error()) continue;
         const auto failure = error_from_reply(replies[i].text(), runs_a_script(commands[i].front()));

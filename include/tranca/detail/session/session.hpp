@@ -16,7 +16,7 @@ namespace detail {
 /// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
 enum class store_kind { lock, permits, atomic_permits };
 
-/// The way from a basic::connection to Redis, which is either its owned_pool or what an adapter holds. A session never
+/// The way from a connection to Redis, which is either its owned_pool or what an adapter holds. A session never
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {
 public:
@@ -29,11 +29,11 @@ public:
     virtual ~session() = default;
 
     /// Returns one reply per command, including error replies.
-    virtual std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
-                                               const hiredis::undo_command& undo = {}) = 0;
+    virtual std::vector<reply> pipeline(const std::vector<command_words>& commands,
+                                        const hiredis::undo_command& undo = {}) = 0;
 
     /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
-    virtual basic::reply transaction(std::vector<command_words> commands, const hiredis::undo_command& undo = {}) {
+    virtual reply transaction(std::vector<command_words> commands, const hiredis::undo_command& undo = {}) {
         commands.insert(commands.begin(), command_words{"MULTI"});
         commands.push_back(command_words{"EXEC"});
         const auto replies = pipeline(commands, undo);
@@ -67,14 +67,14 @@ public:
     [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 
     /// Runs one of the library's commands, and throws for an error reply.
-    basic::reply command(const command_words& words, const hiredis::undo_command& undo = {}) {
+    reply command(const command_words& words, const hiredis::undo_command& undo = {}) {
         auto result = pipeline({words}, undo).front();
         if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
         return result;
     }
 
     /// Runs one of the application's commands, whose error replies are less predictable.
-    basic::reply application_command(const command_words& words) {
+    reply application_command(const command_words& words) {
         auto result = pipeline({words}).front();
         if (!result.is_error()) return result;
         if (runs_a_script(words.front()) && imitates_server_error(result.text())) throw script_error(result.text());

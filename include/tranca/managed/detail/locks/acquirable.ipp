@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -53,4 +53,4 @@ lock_state acquirable::inspect() const { return read_state(impl_->context()); }
 
 const key& acquirable::main_key() const noexcept { return impl_->context().name(); }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 #include <tranca/managed/detail/runtime/lock.hpp>
 
-namespace tranca::inline TRANCA_ABI::async {
+namespace tranca::inline TRANCA_ABI::managed::async {
 
 namespace {
 
@@ -69,7 +69,7 @@ private:
 detail::detached acquire_and_complete(std::shared_ptr<detail::async_context> requester,
                                       std::shared_ptr<const detail::lock> primitive, clock::time_point deadline,
                                       std::shared_ptr<pending_completion> pending) {
-    tranca::guard held;
+    tranca::managed::guard held;
     try {
         held = co_await detail::acquire(*requester, *primitive, deadline);
     } catch (...) {
@@ -90,12 +90,12 @@ detail::detached acquire_and_complete(std::shared_ptr<detail::async_context> req
 guard& guard::operator=(guard&& other) noexcept {
     if (this == &other) return *this;
     release();
-    tranca::guard::operator=(std::move(other));
+    tranca::managed::guard::operator=(std::move(other));
     return *this;
 }
 
 void guard::release(executor where, std::function<void(release_result)> done) {
-    tranca::guard& self = *this;
+    tranca::managed::guard& self = *this;
     if (empty()) return where(std::bind_front(std::move(done), release_result::not_held));
     const auto held = detail::lease_of(self);
     // A closing client does not wait for retries, because each failed one might start another.
@@ -179,4 +179,4 @@ executor event_queue::executor() const {
     };
 }
 
-}  // namespace tranca::inline TRANCA_ABI::async
+}  // namespace tranca::inline TRANCA_ABI::managed::async

@@ -3,7 +3,7 @@
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 client::client(std::string_view url, client_options options) : client(endpoint::parse(url), std::move(options)) {}
 
@@ -69,4 +69,4 @@ const endpoint& client::where() const noexcept { return state_->where(); }
 
 endpoint client::server(std::string_view slot_key) const { return where().at(state_->address_for(slot_key)); }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

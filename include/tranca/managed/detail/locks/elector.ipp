@@ -3,7 +3,7 @@
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 #include <tranca/managed/detail/runtime/lock.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -132,4 +132,4 @@ void elector::watch(const std::stop_token& stop,
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

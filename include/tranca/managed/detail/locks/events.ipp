@@ -12,7 +12,7 @@
 
 #include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 std::string_view to_string(event::kind type) noexcept {
     switch (type) {
@@ -266,4 +266,4 @@ std::string counters::prometheus(std::string_view prefix) const {
     return page;
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 bool fenced_write(const client& redis, std::string_view resource, std::uint64_t fence, std::string_view value) {
     const key name{std::string{resource}};
@@ -19,4 +19,4 @@ fenced_value fenced_read(const client& redis, std::string_view resource, std::ui
     return {.value = std::string{received[0].text()}};
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

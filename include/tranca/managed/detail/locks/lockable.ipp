@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/thread_leases.hpp>
 #include <tranca/managed/shared_mutex.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 lockable::lockable(const shared_mutex& primitive) : exclusive_(primitive), shared_(primitive.shared()) {}
 
@@ -98,4 +98,4 @@ void lockable::require() const {
         throw lease_lost("\"" + exclusive_.main_key().printable() + "\" was required but is not held");
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -11,7 +11,7 @@
 #include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed/detail/runtime/server_check.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -243,4 +243,4 @@ multi_mutex::multi_mutex(const client& redis, std::initializer_list<std::string_
 multi_mutex::multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options)
     : acquirable(make_multi(redis, names, options)) {}
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed/recursive_mutex.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -49,4 +49,4 @@ bool mutex::force_release() const {
            release_holder(detail::lock_of(*this)->context().clients.front(), state, state.holders.front());
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

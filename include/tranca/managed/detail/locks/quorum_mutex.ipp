@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed/detail/runtime/quorum_driver.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -81,4 +81,4 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
 quorum_mutex::quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options)
     : acquirable(make_quorum(masters, name, options)) {}
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -4,7 +4,7 @@
 #include <tranca/managed/detail/protocol/permit_protocol.hpp>
 #include <tranca/managed/detail/runtime/lock.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -71,4 +71,4 @@ void semaphore::set_limit(std::int64_t limit) const {
     run_idempotent(detail::lock_of(*this)->context().clients.front(), commands_of(*this).set_limit(limit));
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/runtime/lock.hpp>
 #include <tranca/managed/detail/runtime/replication.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -146,4 +146,4 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     return upgrade_result::lost;
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -2,11 +2,11 @@
 
 #include <stdexcept>
 
+#include <tranca/detail/system/host.hpp>
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 #include <tranca/managed/detail/runtime/lock.hpp>
-#include <tranca/detail/system/host.hpp>
 
-namespace tranca::testing::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed::testing {
 
 // The in-memory stand-in for Redis, shared by a fake lock and its leases.
 struct fake_lock::memory final : detail::lease_backend {
@@ -129,4 +129,4 @@ void temporary_redis::end() noexcept {
     std::filesystem::remove_all(directory_, ignored);
 }
 
-}  // namespace tranca::testing::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed::testing

@@ -17,7 +17,7 @@
 #include <tranca/managed/detail/util/shared_list.hpp>
 #include <tranca/managed/detail/util/threads.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct call_options {
     unsigned slot = 0;                        ///< The hash slot of the keys. Only used with Cluster.
@@ -157,4 +157,4 @@ private:
 
 using call_list = shared_list<call>;
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

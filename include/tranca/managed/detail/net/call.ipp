@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/script.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void call::add_waker(std::weak_ptr<waker> to_wake) {
     const std::lock_guard lock{mutex_};
@@ -101,4 +101,4 @@ void call::finish() noexcept {
         if (const auto to_wake = weak.lock()) to_wake->wake();
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/net/query_runner.hpp>
 #include <tranca/managed/detail/topology/cluster_policy.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -61,4 +61,4 @@ std::unique_ptr<discovery> make_cluster_discovery(std::shared_ptr<connector> nod
     return std::make_unique<cluster_discovery>(nodes);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -20,7 +20,7 @@
 #include <tranca/managed/detail/protocol/failure.hpp>
 #include <tranca/managed/detail/protocol/reply_parser.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The role that a new connection requires of its server. With Sentinel, a known master may have become a replica.
 enum class server_role { any, master };
@@ -101,4 +101,4 @@ private:
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
                                                   const endpoint& where, bool has_application_script = false);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

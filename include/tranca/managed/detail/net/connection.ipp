@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/protocol/reply_fields.hpp>
 #include <tranca/managed/detail/protocol/script.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -154,4 +154,4 @@ std::optional<error> first_error_in(std::span<const reply> replies, const reques
     return std::nullopt;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -16,7 +16,7 @@
 #include <tranca/managed/detail/topology/query.hpp>
 #include <tranca/managed/detail/topology/route_table.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class connector : public std::enable_shared_from_this<connector> {
 public:
@@ -63,4 +63,4 @@ private:
     std::optional<error> failure_;  // Set if the last fetch failed.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

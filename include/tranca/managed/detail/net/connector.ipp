@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -183,4 +183,4 @@ connection connector::open_with(const credentials& login, endpoint target, serve
     return redis;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

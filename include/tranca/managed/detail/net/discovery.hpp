@@ -10,7 +10,7 @@
 #include <tranca/managed/detail/protocol/token.hpp>
 #include <tranca/managed/detail/topology/route_table.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class discovery {
 public:
@@ -39,4 +39,4 @@ public:
 /// Returns the settings for connections to the sentinels of `where`.
 [[nodiscard]] endpoint sentinel_endpoint(const endpoint& where);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

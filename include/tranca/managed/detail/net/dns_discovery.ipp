@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/topology/dns_policy.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -129,4 +129,4 @@ std::unique_ptr<discovery> make_dns_discovery(std::shared_ptr<connector> server)
     return std::make_unique<dns_discovery>(std::move(server));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -8,7 +8,7 @@
 
 #include <tranca/managed/detail/net/connector.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 enum class sentinel_event { failover, subscribed, subscription_lost };
 using sentinel_callback = std::function<void(sentinel_event)>;
@@ -35,4 +35,4 @@ private:
     std::optional<background_task<std::monostate>> subscription_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

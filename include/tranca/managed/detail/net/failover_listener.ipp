@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/net/failover_listener.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -56,4 +56,4 @@ void failover_listener::listen(const discovery_source& sentinel) const try {
     throw;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

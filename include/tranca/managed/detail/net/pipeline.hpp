@@ -11,7 +11,7 @@
 #include <tranca/managed/detail/net/connector.hpp>
 #include <tranca/managed/detail/net/replacement.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class pipeline {
 public:
@@ -128,4 +128,4 @@ private:
     call_list queued_, in_flight_, answered_, to_resend_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

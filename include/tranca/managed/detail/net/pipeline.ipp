@@ -5,7 +5,7 @@
 
 #include <tranca/managed/detail/protocol/script.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -236,4 +236,4 @@ os::poll_entry pipeline::poll_entry() const noexcept {
             static_cast<short>(connection_->has_unsent() ? os::readable | os::writable : os::readable), 0};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

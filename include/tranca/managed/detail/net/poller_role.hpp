@@ -16,7 +16,7 @@
 
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class poller_role {
 public:
@@ -68,4 +68,4 @@ private:
     clock::time_point shared_until_ = clock::time_point::min();
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -15,7 +15,7 @@
 #include <tranca/managed/detail/net/discovery.hpp>
 #include <tranca/managed/detail/topology/query.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The one command of a query that is enough to detect a change.
 struct change_probe {
@@ -233,4 +233,4 @@ private:
     std::map<endpoint::address, peer> peers_;  // Last, because its tasks use the members above.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

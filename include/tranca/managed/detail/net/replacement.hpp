@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/net/connection.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class replacement {
 public:
@@ -40,4 +40,4 @@ private:
     std::optional<background_task<connection>> opening_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

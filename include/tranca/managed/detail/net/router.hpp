@@ -9,7 +9,7 @@
 
 #include <tranca/managed/detail/net/discovery.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class router {
 public:
@@ -66,4 +66,4 @@ private:
     std::optional<background_task<topology>> running_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/net/router.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 router::router(std::shared_ptr<connector> opener, const client_options& options,
                std::shared_ptr<interrupt> on_discovery_done, std::function<void()> request_poll)
@@ -114,4 +114,4 @@ router::result router::take_result(clock::time_point now) noexcept {
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -23,7 +23,7 @@
 
 #include <tranca/managed/detail/net/call.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns whether the rule treats a call as an acquire. An acquire is never sent as idempotent, because its driver
 /// decides on retries. Some other calls match too, which at worst makes them wait or causes an early retry.
@@ -34,4 +34,4 @@ namespace tranca::inline TRANCA_ABI::detail {
     return may_be_acquire(options) && !options.is_urgent;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/protocol/reply_fields.hpp>
 #include <tranca/managed/detail/topology/sentinel_policy.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -126,4 +126,4 @@ std::unique_ptr<discovery> make_sentinel_discovery(std::shared_ptr<connector> se
     return std::make_unique<sentinel_discovery>(std::move(servers), sentinels, std::move(on_event));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

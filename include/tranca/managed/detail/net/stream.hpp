@@ -8,7 +8,7 @@
 #include <tranca/managed/detail/util/threads.hpp>
 #include <tranca/managed/endpoint.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class stream {
 public:
@@ -57,4 +57,4 @@ private:
 /// @throws error like the constructor of stream, or with errc::tls_failed, which includes builds without OpenSSL.
 [[nodiscard]] std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
-#include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/detail/system/resolver.hpp>
+#include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -202,4 +202,4 @@ std::string_view stream::receive(std::span<char> buffer, clock::time_point deadl
 
 bool stream::readable_or_closed() const noexcept { return os::peek(descriptor_) >= 0 || !os::would_block(); }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -22,7 +22,7 @@
 #include <tranca/managed/detail/net/replacement.hpp>
 #include <tranca/managed/detail/protocol/notification.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class subscriber {
 public:
@@ -124,4 +124,4 @@ private:
     std::atomic<bool> has_been_used_ = false;  // Lets a client that never waits skip the mutex.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

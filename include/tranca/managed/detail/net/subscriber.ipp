@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/scripts.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -226,4 +226,4 @@ void subscriber::unsubscribe_if_unused() noexcept {
     lingering_.reset();
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -15,7 +15,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -214,11 +214,11 @@ std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point
     return std::make_unique<tls_stream>(where, deadline);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail
 
 #else
 
-auto tranca::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
+auto tranca::managed::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
     throw error(errc::tls_failed, "starting TLS with " + where.printable() + ": this build of tranca has no TLS");
 }
 

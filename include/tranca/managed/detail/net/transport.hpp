@@ -23,7 +23,7 @@
 #include <tranca/managed/detail/net/router.hpp>
 #include <tranca/managed/detail/net/subscriber.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// What a transport needs from the layer above it. None of these functions may block.
 class transport_owner {
@@ -198,4 +198,4 @@ private:
     std::optional<router> router_;  // Declared last because its threads call request_poll().
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

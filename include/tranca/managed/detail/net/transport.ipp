@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/net/send_order.hpp>
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -590,4 +590,4 @@ void transport::retry_or_finish_first(call_list& failed, clock::time_point now) 
     delayed_.push(failed.pop());
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -18,7 +18,7 @@
 #include <tranca/managed/detail/protocol/notification.hpp>
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Tells the driver to send the next request at `when`, unless a notification arrives first.
 struct send_again {
@@ -131,4 +131,4 @@ private:
     return requested_at.time_since_epoch().count();
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

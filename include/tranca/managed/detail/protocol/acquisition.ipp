@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -100,4 +100,4 @@ step acquisition::on_notification(const notification& received, clock::time_poin
     return granted{std::move(*result), lease_start};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

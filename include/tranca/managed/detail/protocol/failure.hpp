@@ -7,7 +7,7 @@
 #include <tranca/managed/command.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns a copy of the error, marked as in doubt if an earlier attempt got no reply (`is_unconfirmed`).
 [[nodiscard]] inline error in_doubt_if(const error& failure, bool is_unconfirmed) {
@@ -70,4 +70,4 @@ struct retry_policy {
     void on_success() noexcept { failures = 0; }
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -21,4 +21,4 @@ std::optional<clock::time_point> retry_policy::on_failure(errc reason, bool was_
     return std::min(deadline, now + retry_delay(reason, earlier_failures));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 
 #include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Each grant reserves this many fencing tokens, so that threads can pass the lock on without a round trip.
 inline constexpr std::uint64_t fences_per_grant = 64;
@@ -41,4 +41,4 @@ inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time 
            std::to_string(grants % grants_per_millisecond);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/fence.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns the smallest fencing token whose stream ID is larger than `id`.
 [[nodiscard]] inline std::uint64_t fence_after(std::string_view id) {
@@ -50,4 +50,4 @@ private:
     clock::time_point seen_at_{};
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -8,7 +8,7 @@
 #include <tranca/managed/detail/protocol/protocol.hpp>
 #include <tranca/managed/detail/util/sha1.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct hand_off_offer {
     token owner;
@@ -34,4 +34,4 @@ struct hand_off_offer {
     return {token::from_string(owner), *weight};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -11,7 +11,7 @@
 #include <tranca/managed/detail/util/exceptions.hpp>
 #include <tranca/managed/endpoint.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns the key `prefix` + `name`. Throws errc::invalid_argument for an empty name, even with a prefix.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
@@ -37,5 +37,6 @@ void require_proper_hash_tag(std::string_view name);
 
 /// Formats an address for messages, as in "n1:6379" or "[::1]:6379".
 [[nodiscard]] std::string printable(const endpoint::address& server);
+using tranca::detail::printable;
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include <tranca/managed/detail/protocol/token.hpp>
 #include <tranca/detail/system/host.hpp>
+#include <tranca/managed/detail/protocol/token.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 key::key(std::string bytes) : bytes_(std::move(bytes)) {
     if (bytes_.empty()) throw error(errc::invalid_argument, "a key must not be empty");
@@ -84,4 +84,4 @@ token token::generate() {
 
 }  // namespace detail
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -21,7 +21,7 @@
 #include <tranca/managed/detail/protocol/lease_times.hpp>
 #include <tranca/managed/guard.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The result of a release or an extension on the keys of a lock.
 struct lock_result {
@@ -168,4 +168,4 @@ private:
     bool is_release_in_doubt_ = false;  // A release may have been executed without a reply.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/failure.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 constexpr milliseconds verification_retry_delay{500};
 
@@ -151,4 +151,4 @@ bool lease_state::end(lease_time now) noexcept {
     return true;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -19,7 +19,7 @@
 #include <tranca/managed/detail/util/lease_clock.hpp>
 #include <tranca/managed/options.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The validated timing settings of a lease. Immutable, and therefore thread-safe.
 class lease_times {
@@ -110,4 +110,4 @@ void require_replicas(const replicas& wanted, milliseconds ttl);
 /// Returns the label, or "<host>:<process ID>" if it is empty.
 [[nodiscard]] const std::string& label_or_default(const std::string& label);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 inline constexpr std::string_view reserved_for_the_queue = "reserved";
 
@@ -45,4 +45,4 @@ private:
     bool is_quorum_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 std::string mutex_protocol::value_for(const holder_id& holder) const {
     const auto label = holder.label(label_);
@@ -76,4 +76,4 @@ request mutex_protocol::probe(const token& nobody) const {
     return commands;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct notification {
     token owner;
@@ -24,4 +24,4 @@ struct notification {
     return notification{token::from_string(owner), *stamp, std::string{fence}};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

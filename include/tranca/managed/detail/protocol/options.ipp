@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <tranca/detail/system/process_identity.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
-#include <tranca/detail/system/process_identity.hpp>
 #include <tranca/managed/detail/util/threads.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 const std::string& checked_label(const std::string& label) {
     if (label_in(label) != label) throw error(errc::invalid_argument, "label: must not contain a line feed");
@@ -61,4 +61,4 @@ error lease_times::late_grant(clock::duration took) const {
                                        ttl_.count(), ceil_milliseconds(took).count())};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 enum class permit_role { weighted, reader, writer, upgrade };
 
@@ -56,4 +56,4 @@ private:
 /// Returns the reader's fencing token from a downgrade reply, or nothing if the lease is gone. Throws errc::protocol.
 [[nodiscard]] std::optional<std::uint64_t> read_downgrade(const reply_view& received);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

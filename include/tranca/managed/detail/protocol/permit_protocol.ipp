@@ -4,7 +4,7 @@
 
 #include <fmt/ranges.h>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -144,4 +144,4 @@ request permit_protocol::set_limit(std::int64_t limit) const {
     return scripts::semaphore_set_limit.call(all_keys(), limit, rules_.grace_period);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

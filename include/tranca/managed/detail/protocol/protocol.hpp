@@ -17,7 +17,7 @@
 #include <tranca/managed/detail/protocol/scripts.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A waiter's entry in the queue on the server.
 struct ticket {
@@ -161,4 +161,4 @@ private:
     std::array<std::string, 4> keys_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -1,6 +1,6 @@
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 std::array<std::string, 4> protocol::script_keys(kind type, std::string_view name) {
     if (type == kind::mutex)
@@ -46,4 +46,4 @@ bool means_not_held(const reply_view& received) {
     return received.type() == reply_view::kind::integer && received.integer() <= 0;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

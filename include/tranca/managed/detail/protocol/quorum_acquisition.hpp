@@ -17,7 +17,7 @@
 
 #include <tranca/managed/detail/protocol/acquisition.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// What is known about the last attempt on one master.
 struct quorum_vote {
@@ -114,4 +114,4 @@ private:
     bool is_in_doubt_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

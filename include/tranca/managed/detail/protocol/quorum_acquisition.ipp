@@ -3,7 +3,7 @@
 #include <cassert>
 #include <numeric>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -118,4 +118,4 @@ clock::time_point quorum_acquisition::keeps_minority_until(votes replies) const 
     return handed_over_at_ + (has_first ? longest : longest / 8);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

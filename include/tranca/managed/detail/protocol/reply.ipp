@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/managed/detail/util/internals.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -68,9 +68,9 @@ reply detail::parse_reply(std::string_view bytes) {
     return std::move(*parsed_reply);
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -130,4 +130,4 @@ std::optional<reply> reply_parser::next() {
     return std::nullopt;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 
 #include <tranca/managed/command.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 [[nodiscard]] inline std::string_view text_or_empty(const reply_view& received) {
     return received.type() == reply_view::kind::text ? received.text() : std::string_view{};
@@ -24,4 +24,4 @@ namespace tranca::inline TRANCA_ABI::detail {
     return {};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -8,7 +8,7 @@
 
 struct redisReader;
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// An incremental RESP parser.
 class reply_parser {
@@ -29,4 +29,4 @@ private:
 /// Parses a buffer that contains exactly one reply. Throws errc::protocol otherwise.
 [[nodiscard]] reply parse_reply(std::string_view bytes);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -10,7 +10,7 @@
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -138,4 +138,4 @@ bool detail::changes_connection(const request& commands) {
     return std::ranges::any_of(split_commands(commands), changes_state);
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -8,7 +8,7 @@
 
 #include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A Lua script and the SHA-1 by which the server knows it. The library's scripts are in src/managed/lua.
 class script {
@@ -70,4 +70,4 @@ private:
 /// Returns whether any command changes the state of its connection, as SELECT, MULTI and SUBSCRIBE do.
 [[nodiscard]] bool changes_connection(const request& commands);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/protocol/script.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail::scripts {
+namespace tranca::inline TRANCA_ABI::managed::detail::scripts {
 
 extern const script fenced_read;
 extern const script fenced_write;
@@ -37,4 +37,4 @@ extern const script shared_downgrade;
 extern const script shared_release;
 extern const script shared_upgrade;
 
-}  // namespace tranca::inline TRANCA_ABI::detail::scripts
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::scripts

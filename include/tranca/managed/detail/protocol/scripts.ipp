@@ -2,7 +2,7 @@
 // clang-format off
 #include <tranca/managed/detail/protocol/scripts.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail::scripts {
+namespace tranca::inline TRANCA_ABI::managed::detail::scripts {
 
 constinit const script fenced_read{"8576d9e12c1de98f0c105ba686e81b24f2a68bd3",
 R"lua(local resource, fence = KEYS[1], ARGV[1]
@@ -2777,4 +2777,4 @@ close_holders(holders)
 return reply
 )lua"};
 
-}  // namespace tranca::inline TRANCA_ABI::detail::scripts
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::scripts

@@ -3,7 +3,7 @@
 #include <tranca/detail/protocol/ownership.hpp>
 #include <tranca/managed/detail/protocol/failure.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Combines the per-key results of a release or extension, of which `needed` must succeed. See result_of().
 struct tally {
@@ -25,4 +25,4 @@ struct tally {
     [[nodiscard]] std::optional<ownership> result() const noexcept;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

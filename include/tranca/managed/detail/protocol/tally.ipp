@@ -2,7 +2,7 @@
 
 #include <cassert>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void tally::add(ownership result) noexcept {
     assert(!is_complete());
@@ -29,4 +29,4 @@ std::optional<ownership> tally::result() const noexcept {
     return has_foreign_key ? ownership::foreign : ownership::absent;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

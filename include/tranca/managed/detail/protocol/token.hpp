@@ -8,8 +8,9 @@
 #include <string_view>
 
 #include <tranca/error.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// An owner token, which identifies one acquisition. It consists of a 32-bit Unix timestamp and 96 random bits.
 ///
@@ -66,4 +67,4 @@ private:
     std::array<char, size> digits_{};
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/runtime/replication.hpp>
 #include <tranca/managed/detail/runtime/server_check.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -91,4 +91,4 @@ std::shared_ptr<lease> single_key_lock::adopt(blocking_context& this_thread, con
     return acquired ? start_lease(std::move(*acquired)) : nullptr;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Sends an idempotent request for one key. The transport retries it until it is answered or one TTL has passed.
 /// Returns null if the request could not be queued, for example because memory is exhausted.
@@ -28,4 +28,4 @@ void repeat_release(const lock_context& lock, std::size_t index, const token& ow
 [[nodiscard]] task<bool> await_releases(wait_context& requester, client_list clients,
                                         std::span<const std::shared_ptr<call>> releases, clock::time_point until);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

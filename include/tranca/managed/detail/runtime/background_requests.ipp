@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -71,4 +71,4 @@ task<bool> await_releases(wait_context& requester, client_list clients, std::spa
     co_return are_confirmed;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

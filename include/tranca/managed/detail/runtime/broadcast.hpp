@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/protocol/tally.hpp>
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Converts the replies of a completed call to a vote, or throws its error. A request that does not concern an owner
 /// token, such as a permission check, reports success as ownership::ours.
@@ -37,4 +37,4 @@ using broadcast = std::vector<std::shared_ptr<call>>;
 /// transport keeps repeating the request for one TTL.
 [[nodiscard]] lock_result send_and_wait(const lock_context& lock, request commands);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

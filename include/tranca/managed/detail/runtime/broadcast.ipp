@@ -2,7 +2,7 @@
 
 #include <cassert>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 ownership read_result(const lock_context&, call& answered) {
     if (const auto failure = answered.failure()) throw *failure;
@@ -85,4 +85,4 @@ lock_result send_and_wait(const lock_context& lock, request commands) {
     return await_broadcast(this_thread, lock, calls, wait_limit{lock.command_timeout()}).get();
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -1,13 +1,13 @@
 #pragma once
 
-// The implementation of tranca::client. Primitives and guards share ownership of it, so they may outlive the client.
+// The implementation of tranca::managed::client. Primitives and guards share ownership of it, so they may outlive the client.
 // After fork(), the child gets a new transport and a new I/O thread. All members are thread-safe.
 
 #include <tranca/managed/client.hpp>
 #include <tranca/managed/detail/net/transport.hpp>
 #include <tranca/managed/detail/util/internals.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class io_loop;
 class queue_registry;
@@ -86,4 +86,4 @@ private:
     per_process<process_state> state_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

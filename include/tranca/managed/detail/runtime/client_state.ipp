@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/thread_leases.hpp>
 #include <tranca/managed/detail/runtime/ticket_limiter.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct client_state::process_state {
     process_state(std::shared_ptr<const event_handler> handler, std::size_t max_tickets)
@@ -112,4 +112,4 @@ void client_state::report(event::kind what, const key& name, std::string_view de
     else io().events().deliver(reported);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -11,7 +11,7 @@
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 #include <tranca/managed/detail/runtime/ticket_limiter.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Says who else uses the driver's owner token, which determines how the driver may recover from failures.
 enum class token_use : std::uint8_t {
@@ -105,4 +105,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

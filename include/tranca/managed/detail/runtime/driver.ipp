@@ -3,7 +3,7 @@
 #include <tranca/managed/detail/runtime/background_requests.hpp>
 #include <tranca/managed/detail/runtime/server_check.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -185,4 +185,4 @@ task<void> wait_retries::pause_after(wait_context& requester, const error& failu
     co_await sleep_until(requester, *retry_at);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -10,7 +10,7 @@
 #include <tranca/managed/detail/util/callback_queue.hpp>
 #include <tranca/managed/events.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using event_handler = std::function<void(const event&)>;
 
@@ -44,4 +44,4 @@ private:
     bool is_closed_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/util/scope_exit.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 bool is_failure(event::kind type) noexcept {
     switch (type) {
@@ -20,9 +20,9 @@ bool is_failure(event::kind type) noexcept {
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void event_dispatcher::deliver(const event& reported) noexcept try {
     const auto self = shared_from_this();  // The handler may destroy the client.
@@ -60,4 +60,4 @@ void event_dispatcher::close() noexcept {
     handler_returned_.wait(lock, [&] { return std::ranges::all_of(running_on_, is_this_thread); });
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

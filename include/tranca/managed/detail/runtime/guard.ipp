@@ -3,7 +3,7 @@
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 guard::guard(std::shared_ptr<detail::lease> held) noexcept
     : lease_(std::move(held)), event_scope_(lease_ ? lease_->context().client().event_scope() : nullptr) {}
@@ -120,4 +120,4 @@ std::string guard::hand_off(timespan wait) {
     return lease_->hand_off(wait);
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -4,7 +4,7 @@
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -198,7 +198,8 @@ request release_for(const lock_state& lock, const lock_holder& holder, milliseco
 }
 
 lock_state read_key(const shared_client& client, std::string_view key) {
-    auto state = parse_lock_state(key, run_idempotent(client, query_for(tranca::key{std::string{key}}.bytes())));
+    auto state =
+        parse_lock_state(key, run_idempotent(client, query_for(tranca::managed::key{std::string{key}}.bytes())));
     if (!state) throw error(errc::wrong_type, "\"" + printable(key) + "\" is not a lock that tranca recognizes");
     return std::move(*state);
 }
@@ -309,4 +310,4 @@ std::vector<lock_state> find_locks(const client& redis) {
     return locks;
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

@@ -17,7 +17,7 @@
 #include <tranca/managed/detail/util/callback_queue.hpp>
 #include <tranca/managed/detail/util/timer_queue.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class lease;
 class io_loop;
@@ -200,4 +200,4 @@ struct due_lease {
 /// on any master that has lost it. Must be called on the I/O thread.
 void renew(const std::vector<due_lease>& due, lease_time now);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

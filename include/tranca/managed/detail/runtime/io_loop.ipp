@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -278,4 +278,4 @@ clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     return sleeps_until_ = until;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -15,7 +15,7 @@
 #include <tranca/managed/detail/util/callback_queue.hpp>
 #include <tranca/managed/detail/util/timer_queue.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The result of a successful acquisition, from which a lease is constructed.
 struct holding {
@@ -263,4 +263,4 @@ private:
     std::optional<delayed_release> delayed_release_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 #include <tranca/managed/detail/runtime/replication.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -597,4 +597,4 @@ void lease::report_later(event::kind what, std::string_view detail) const noexce
     io_.report_later({what, context_->name().bytes(), detail, clock::now() - begun_, begun_});
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -11,7 +11,7 @@
 
 #include <tranca/managed/detail/util/lease_clock.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class lease;
 
@@ -35,4 +35,4 @@ private:
     std::atomic<lease_time> changed_at_{lease_time::min()};
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void lease_registry::add(lease& held) {
     const std::lock_guard lock{mutex_};
@@ -26,4 +26,4 @@ void lease_registry::on_master_change() noexcept {
     std::ranges::for_each(leases_, &lease::verify);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

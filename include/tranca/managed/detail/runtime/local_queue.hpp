@@ -15,7 +15,7 @@
 #include <tranca/managed/command.hpp>
 #include <tranca/managed/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class lease;
 class protocol;
@@ -110,4 +110,4 @@ private:
     std::size_t created_since_cleanup_ = 0;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

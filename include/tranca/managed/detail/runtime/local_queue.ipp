@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const protocol>& commands,
                                                                std::size_t options) {
@@ -151,4 +151,4 @@ void local_queue::on_lease_ended(const lease& holder) noexcept {
     assign_turn(std::move(lock));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

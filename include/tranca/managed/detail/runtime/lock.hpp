@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/runtime/lease.hpp>
 #include <tranca/managed/detail/runtime/ticket_limiter.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Yields null if the lock was busy until the deadline or the requester was stopped, and throws error on failure.
 using acquired_lease = task<std::shared_ptr<lease>>;
@@ -74,4 +74,4 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

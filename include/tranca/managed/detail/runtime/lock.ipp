@@ -6,7 +6,7 @@
 #include <tranca/managed/detail/runtime/replication.hpp>
 #include <tranca/managed/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -71,7 +71,8 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 }
 
 void require_open(const lock_context& lock) {
-    if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
+    if (lock.client().closing().stop_requested())
+        throw error(errc::stopped, "its tranca::managed::client was destroyed");
 }
 
 // The bookkeeping around an acquisition. However it ends, the turn is given up and exactly one outcome is reported.
@@ -238,4 +239,4 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     return held;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -10,7 +10,7 @@
 #include <tranca/managed/detail/runtime/client_state.hpp>
 #include <tranca/managed/detail/runtime/local_queue.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class lease_backend;
 
@@ -18,7 +18,7 @@ struct lock_context {
     std::vector<std::shared_ptr<client_state>> clients;     ///< One client, or one per master of a quorum.
     std::vector<std::shared_ptr<const protocol>> commands;  ///< One protocol, or one per name of a multi_mutex.
     lease_times times;
-    tranca::replicas replicas{};
+    tranca::managed::replicas replicas{};
     std::size_t prefix_size = 0;                         ///< The length of the key prefix before the name.
     std::shared_ptr<per_process<local_queue>> queues{};  ///< Null if the lock has no local queue.
     std::shared_ptr<const lease_backend> backend{};      ///< Null except for testing::fake_lock.
@@ -68,4 +68,4 @@ struct lock_context {
     }
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/protocol/fence_proposer.hpp>
 #include <tranca/managed/detail/runtime/quorum_master.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class quorum_driver {
 public:
@@ -54,4 +54,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

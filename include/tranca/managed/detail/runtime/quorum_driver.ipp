@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/runtime/driver.hpp>
 #include <tranca/managed/detail/runtime/server_check.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -253,4 +253,4 @@ std::vector<quorum_vote> quorum_driver::votes() const {
     return result;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

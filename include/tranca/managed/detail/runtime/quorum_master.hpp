@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/protocol/quorum_acquisition.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A call_reader for quorum_master::send_attempt().
 [[nodiscard]] ownership read_vote(const lock_context& lock, call& answered);
@@ -58,4 +58,4 @@ private:
     bool acquire_may_arrive_late_ = false;  // See repeat_release().
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/managed/detail/runtime/driver.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 // Fencing tokens grow regardless of any clock for as long as the masters remember the last one.
 constexpr milliseconds quorum_fence_ttl = std::chrono::minutes{15};
@@ -114,4 +114,4 @@ void quorum_master::move_into(holding& acquired, std::uint64_t fence) {
     needs_release_ = false;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -186,4 +186,4 @@ void renew(const std::vector<due_lease>& due, lease_time now) {
         if (!keys.empty()) start_renewal(std::move(keys));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

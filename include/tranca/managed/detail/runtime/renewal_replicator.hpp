@@ -13,7 +13,7 @@
 #include <tranca/managed/detail/util/lease_clock.hpp>
 #include <tranca/managed/detail/util/task.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class async_context;
 class lease;
@@ -45,4 +45,4 @@ private:
     std::map<destination, std::vector<pending_key>> queues_;  // An entry exists for as long as serve() runs for it.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

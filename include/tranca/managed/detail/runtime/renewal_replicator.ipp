@@ -3,7 +3,7 @@
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 #include <tranca/managed/detail/runtime/replication.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -236,4 +236,4 @@ detached renewal_replicator::serve(std::shared_ptr<async_context> requester, des
     queues_.erase(target);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

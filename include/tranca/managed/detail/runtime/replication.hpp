@@ -5,7 +5,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns the WAIT or WAITAOF command for this option.
 [[nodiscard]] request wait_request(const replicas& wanted);
@@ -38,4 +38,4 @@ struct replicated_grant {
                                                      std::span<const holder_id> holders, lease_time lease_start,
                                                      clock::time_point deadline);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

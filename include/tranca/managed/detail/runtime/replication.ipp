@@ -3,7 +3,7 @@
 #include <limits>
 #include <map>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -144,4 +144,4 @@ task<replicated_grant> replicate_grant(wait_context& requester, const lock_conte
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -8,7 +8,7 @@
 #include <tranca/managed/detail/runtime/lock_context.hpp>
 #include <tranca/managed/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A reply timeout that tolerates pauses of this process.
 ///
@@ -92,4 +92,4 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
 /// Like run_idempotent(), but on a dedicated connection, so that large user values do not delay lock requests.
 reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,7 +2,7 @@
 
 #include <tranca/detail/protocol/command_arguments.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -166,4 +166,4 @@ reply run_on_own_connection(const std::shared_ptr<client_state>& client, request
     return last_reply_of(*run_call(client, std::move(commands), options, wait_limit::with_connecting(where)));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

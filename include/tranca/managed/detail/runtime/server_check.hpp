@@ -16,7 +16,7 @@
 
 #include <tranca/managed/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Caches the results of one client's checks. Thread-safe.
 class server_checks {
@@ -61,4 +61,4 @@ ownership read_server_check(const lock_context& lock, call& probe);
 /// Returns whether the fast path may issue fencing tokens, which is false while a required test is outstanding.
 [[nodiscard]] bool allows_plain_fences(const lock_context& lock, std::size_t index);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -6,7 +6,7 @@
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns an ID for the calling thread that, unlike a std::thread::id, is never reused.
 [[nodiscard]] std::uint64_t this_thread_number() noexcept;
@@ -32,4 +32,4 @@ private:
     std::size_t added_since_cleanup_ = 0;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,7 +2,7 @@
 
 #include <cassert>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 std::uint64_t this_thread_number() noexcept {
     static std::atomic<std::uint64_t> last_number{0};
@@ -40,4 +40,4 @@ std::shared_ptr<lease> thread_leases::reenter(const lock_context& wanted) {
     return nullptr;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

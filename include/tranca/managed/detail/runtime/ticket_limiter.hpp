@@ -16,10 +16,10 @@
 #include <map>
 #include <mutex>
 
-#include <tranca/managed/detail/runtime/wait_context.hpp>
 #include <tranca/error.hpp>
+#include <tranca/managed/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// All members are thread-safe.
 class ticket_limiter {
@@ -92,4 +92,4 @@ private:
     std::shared_ptr<const error> failure_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 #include <tranca/managed/detail/protocol/failure.hpp>
 #include <tranca/managed/detail/protocol/protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 constexpr std::size_t short_wait_allowance = 8;  // As a multiple of max_queued_waiters.
 
@@ -126,4 +126,4 @@ bool ticket_limiter::place::has_free_ticket() const noexcept {
     return is_allowed(tickets) || is_allowed(waiters().admitted.size() * weights.size());
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

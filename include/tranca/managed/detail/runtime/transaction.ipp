@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -94,4 +94,4 @@ void lease::on_released_by_transaction(bool is_unfinished) noexcept {
     end_release({.value = ownership::ours});
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

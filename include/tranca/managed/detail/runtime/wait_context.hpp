@@ -12,7 +12,7 @@
 #include <tranca/managed/detail/util/task.hpp>
 #include <tranca/managed/detail/util/threads.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class client_state;
 class transport;
@@ -107,4 +107,4 @@ private:
     std::optional<stop_listener<wake_function>> listener_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

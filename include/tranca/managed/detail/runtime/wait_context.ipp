@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/runtime/client_state.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void sleeper::wake() noexcept {
     flag_.set();
@@ -74,4 +74,4 @@ void blocking_context::begin_wait(clock::time_point when, client_list clients) {
     sleeper_->wait_until(when, clients);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

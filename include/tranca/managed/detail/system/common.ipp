@@ -7,7 +7,7 @@
 #include <tranca/detail/system/resolver.hpp>
 #include <tranca/detail/system/socket_options.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 namespace {
 
@@ -89,4 +89,4 @@ void wake_flag::wait_until(std::chrono::steady_clock::time_point when) noexcept 
 
 #endif
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os

@@ -12,7 +12,7 @@
 
 #include <algorithm>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 static timespec timespec_of(std::chrono::nanoseconds time) noexcept {
     return {static_cast<time_t>(time.count() / std::nano::den), static_cast<long>(time.count() % std::nano::den)};
@@ -72,6 +72,6 @@ int open_socket(int family) noexcept {
     return above_standard_streams(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os
 
 #endif

@@ -13,11 +13,11 @@
 #include <afunix.h>
 #include <ws2tcpip.h>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 [[nodiscard]] inline SOCKET native_socket(int descriptor) noexcept { return static_cast<SOCKET>(descriptor); }
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os
 
 #else
 
@@ -32,7 +32,7 @@ namespace tranca::inline TRANCA_ABI::detail::os {
 
 #include <cerrno>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 [[nodiscard]] inline int native_socket(int descriptor) noexcept { return descriptor; }
 
@@ -47,6 +47,6 @@ namespace tranca::inline TRANCA_ABI::detail::os {
 /// standard stream closed, and if a socket took that number, the program's output would go to the server.
 [[nodiscard]] int above_standard_streams(int descriptor) noexcept;
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os
 
 #endif

@@ -1,7 +1,7 @@
 // The implementation for Linux, macOS and FreeBSD. The last section has fallbacks for builds without linux.ipp.
 
-#include <tranca/managed/detail/system/native.hpp>
 #include <tranca/detail/system/threads.hpp>
+#include <tranca/managed/detail/system/native.hpp>
 
 #ifndef _WIN32
 
@@ -20,7 +20,7 @@
 #include <ctime>
 #include <memory>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 std::string file_version(const std::string& path) {
     struct stat file {};
@@ -181,6 +181,6 @@ int open_socket(int family) noexcept {
 
 #endif
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os
 
 #endif

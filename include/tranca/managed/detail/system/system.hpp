@@ -32,9 +32,13 @@
 #define TRANCA_SYSTEM_LINUX 1
 #endif
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
 namespace tranca::inline TRANCA_ABI::detail::os {
+struct socket_address;  // See resolver.hpp.
+}
+
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 // The machine and the process.
 
@@ -141,8 +145,6 @@ private:
 
 // Sockets.
 
-struct socket_address;  // See resolver.hpp.
-
 [[nodiscard]] socket_address unix_address(const std::string& path) noexcept;
 
 [[nodiscard]] bool is_ipv4_address(const std::string& text) noexcept;
@@ -174,4 +176,4 @@ void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept;
 [[nodiscard]] std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept;
 [[nodiscard]] std::ptrdiff_t peek(int descriptor) noexcept;
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os

@@ -8,7 +8,7 @@
 #include <memory>
 #include <new>
 
-namespace tranca::inline TRANCA_ABI::detail::os {
+namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 namespace {
 
@@ -153,6 +153,6 @@ std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept {
     return ::recv(native_socket(descriptor), buffer.data(), size_for_winsock(buffer.size()), 0);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail::os
+}  // namespace tranca::inline TRANCA_ABI::managed::detail::os
 
 #endif

@@ -15,7 +15,7 @@
 
 #include <tranca/managed/detail/topology/query.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct cluster_answer {
     slot_map map;
@@ -57,4 +57,4 @@ private:
     std::map<address, clock::time_point> demoted_until_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <tuple>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 // Longer than the default cluster-node-timeout of 15 s, so that the failover is over by then.
 constexpr std::chrono::seconds demotion_time{30};
@@ -142,4 +142,4 @@ const slot_map& cluster_policy::conclude(const query_list& queries) {
     throw discovery_error(where_, outcomes);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

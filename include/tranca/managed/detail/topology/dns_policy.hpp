@@ -9,7 +9,7 @@
 
 #include <tranca/managed/detail/topology/route_table.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class dns_policy {
 public:
@@ -72,4 +72,4 @@ private:
     unsigned omissions_ = 0;          // In consecutive rounds.
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

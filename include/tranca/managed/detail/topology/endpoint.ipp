@@ -8,7 +8,7 @@
 #include <tranca/managed/detail/protocol/lease_times.hpp>
 #include <tranca/managed/detail/system/system.hpp>
 
-namespace tranca::inline TRANCA_ABI {
+namespace tranca::inline TRANCA_ABI::managed {
 
 namespace {
 
@@ -223,4 +223,4 @@ std::string detail::printable(const endpoint::address& server) {
     return fmt::format("{}:{}", is_ipv6 ? "[" + server.host + "]" : detail::printable(server.host), server.port);
 }
 
-}  // namespace tranca::inline TRANCA_ABI
+}  // namespace tranca::inline TRANCA_ABI::managed

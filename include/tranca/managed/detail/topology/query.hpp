@@ -13,7 +13,7 @@
 #include <tranca/managed/detail/protocol/failure.hpp>
 #include <tranca/managed/detail/topology/slot_map.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A sentinel or Cluster node that discovery can ask.
 struct discovery_source {
@@ -74,4 +74,4 @@ template <class Answer>
 /// Returns the error for a failed round, which lists each address and why it gave no usable answer.
 [[nodiscard]] error discovery_error(const endpoint& where, const std::vector<query_state>& queries);
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

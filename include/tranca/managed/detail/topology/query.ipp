@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -40,4 +40,4 @@ error discovery_error(const endpoint& where, const std::vector<query_state>& que
     return {reason, fmt::format("cannot find the servers of {}: tried {}", where.printable(), details)};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

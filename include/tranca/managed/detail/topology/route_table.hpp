@@ -22,7 +22,7 @@
 #include <tranca/managed/detail/protocol/failure.hpp>
 #include <tranca/managed/detail/topology/slot_map.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The result of discovery. With Sentinel or a single server, one master has all hash slots.
 struct topology {
@@ -178,4 +178,4 @@ private:
     return std::max(where.connect_timeout, where.command_timeout);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -8,7 +8,7 @@
 
 #include <tranca/managed/detail/system/system.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -257,4 +257,4 @@ std::vector<endpoint::address> route_table::failed_servers() const {
     return failed;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -11,7 +11,7 @@
 
 #include <tranca/managed/detail/topology/query.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Only the master is required, because an ACL may deny the commands for the rest.
 struct sentinel_answer {
@@ -80,4 +80,4 @@ private:
     bool has_master_failed_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -230,4 +230,4 @@ error sentinel_policy::failure(const query_list& queries, const std::map<address
     return discovery_error(where_, outcomes);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -9,7 +9,7 @@
 
 #include <tranca/managed/detail/protocol/key.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// A Cluster redirect. MOVED applies to all later commands for the slot, and ASK only to the current one.
 struct redirect {
@@ -91,4 +91,4 @@ private:
     std::vector<number> owners_ = std::vector<number>(cluster_slots);
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -121,4 +121,4 @@ std::optional<redirect> parse_redirect(std::string_view error_text, const endpoi
     return redirect{word == "ASK" ? redirect::kinds::ask : redirect::kinds::moved, *slot, std::move(*to)};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -14,7 +14,7 @@
 #include <tranca/managed/detail/util/shared_list.hpp>
 #include <tranca/managed/detail/util/threads.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 class callback {
 public:
@@ -90,4 +90,4 @@ private:
     bool is_stopped_ = false;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

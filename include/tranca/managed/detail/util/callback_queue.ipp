@@ -4,7 +4,7 @@
 #include <cassert>
 #include <utility>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using namespace std::chrono_literals;
 
@@ -140,4 +140,4 @@ std::list<std::thread>::iterator callback_queue::find_this_thread() noexcept {
     return std::ranges::find(threads_, std::this_thread::get_id(), &std::thread::get_id);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,8 +5,9 @@
 #include <fmt/format.h>
 
 #include <tranca/error.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Throws errc::invalid_argument with a formatted message.
 template <class... Values>
@@ -38,4 +39,4 @@ template <class... Values>
     return no_memory();
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -9,9 +9,9 @@
 #include <memory>
 #include <mutex>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Records which process created an object. Each copy of the library in a process, as in a plugin, counts forks
 /// separately, so a mark points to the counter of the copy that created it.
@@ -77,4 +77,4 @@ private:
 [[nodiscard]] int open_socket(int family);
 void close_socket(int descriptor) noexcept;
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

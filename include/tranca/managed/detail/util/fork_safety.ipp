@@ -7,7 +7,7 @@
 #include <tranca/managed/detail/system/system.hpp>
 #include <tranca/managed/detail/util/scope_exit.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -61,4 +61,4 @@ void close_socket(int descriptor) noexcept {
     os::close(descriptor);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -6,9 +6,9 @@
 #include <functional>
 #include <string_view>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Combines several integers into one hash.
 [[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
@@ -16,4 +16,4 @@ namespace tranca::inline TRANCA_ABI::detail {
     return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

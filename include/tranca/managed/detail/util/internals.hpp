@@ -5,7 +5,7 @@
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/client.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 struct internals {
     static const auto& lock_of(const acquirable& primitive) noexcept { return primitive.impl_; }
@@ -26,4 +26,4 @@ inline const auto& lock_of(const acquirable& primitive) noexcept { return intern
 inline const auto& state_of(const client& redis) noexcept { return internals::state_of(redis); }
 inline const auto& lease_of(const guard& held) noexcept { return internals::lease_of(held); }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -2,9 +2,10 @@
 
 // The clock that leases are measured with. Unlike the steady clock, it keeps running while the machine is suspended.
 
+#include <tranca/managed/detail/config.hpp>
 #include <tranca/time.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
 
@@ -28,4 +29,4 @@ private:
 /// Converts a lease time to the steady clock. A later suspension makes the result too late.
 [[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

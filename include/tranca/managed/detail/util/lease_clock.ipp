@@ -4,7 +4,7 @@
 
 #include <tranca/detail/system/host.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 lease_time lease_now() noexcept { return lease_time{os::time_with_suspensions()}; }
 
@@ -25,4 +25,4 @@ clock::time_point steady_time_of(lease_time time) noexcept {
     return clock::time_point{time.time_since_epoch() - time_suspended()};
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -3,9 +3,9 @@
 #include <exception>
 #include <utility>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Calls a function at the end of the scope.
 template <class Action>
@@ -34,4 +34,4 @@ private:
     int exceptions_before_ = std::uncaught_exceptions();
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Returns the SHA-1 digest (RFC 3174) as 40 hexadecimal digits.
 [[nodiscard]] constexpr std::array<char, 40> sha1_of(std::string_view text) noexcept {
@@ -41,4 +41,4 @@ namespace tranca::inline TRANCA_ABI::detail {
     return digits;
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -4,9 +4,9 @@
 #include <memory>
 #include <utility>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// An intrusive queue of shared objects. They are linked through their `next_in_list` member, so adding one never
 /// allocates, and an object can be in only one list at a time.
@@ -86,4 +86,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

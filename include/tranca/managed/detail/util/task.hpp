@@ -10,9 +10,9 @@
 #include <optional>
 #include <utility>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The part of a task's promise that stores the return value.
 template <class T>
@@ -93,4 +93,4 @@ struct detached {
     std::coroutine_handle<> frame;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -16,7 +16,7 @@
 #include <tranca/managed/detail/util/exceptions.hpp>
 #include <tranca/managed/detail/util/fork_safety.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// Starts a thread with os::start_thread(). If the calling thread has a lower priority or a narrower CPU affinity than
 /// the main thread, the new thread gets the main thread's settings on platforms that allow it.
@@ -154,4 +154,4 @@ private:
     std::thread thread_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -5,7 +5,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -76,4 +76,4 @@ void interrupt::wait_until(clock::time_point when) const {
     }
 }
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -12,9 +12,9 @@
 #include <map>
 #include <utility>
 
-#include <tranca/version.hpp>
+#include <tranca/managed/detail/config.hpp>
 
-namespace tranca::inline TRANCA_ABI::detail {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 /// The base class of an object in a timer_queue. The object must be removed before it is destroyed.
 template <class Time>
@@ -66,4 +66,4 @@ private:
     typename timer<Time>::map_type timers_;
 };
 
-}  // namespace tranca::inline TRANCA_ABI::detail
+}  // namespace tranca::inline TRANCA_ABI::managed::detail
