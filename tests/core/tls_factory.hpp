@@ -1,4 +1,4 @@
-// The TLS factory of docs/basic.md.
+// The TLS factory of docs/core.md.
 #pragma once
 
 #include <memory>

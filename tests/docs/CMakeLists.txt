@@ -2,8 +2,8 @@
 
 tranca_add_check(docs_site "${PROJECT_SOURCE_DIR}/docs/site/build")
 
-set(patterns docs/*.md docs/primitives/*.md README.md examples/README.md include/tranca/*.hpp include/tranca/basic/*.hpp
-             include/tranca/adapters/*.hpp)
+set(patterns docs/*.md docs/managed/*.md README.md examples/README.md include/tranca/*.hpp include/tranca/locks/*.hpp
+             include/tranca/semaphores/*.hpp include/tranca/adapters/*.hpp include/tranca/managed/*.hpp)
 list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" ${patterns})
 list(REMOVE_ITEM pages include/tranca/managed/opentelemetry.hpp) # package_opentelemetry fetches the SDK and compiles that example.

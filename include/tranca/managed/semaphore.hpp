@@ -27,7 +27,7 @@ class client;
 /// - The server counts the permits, so the limit holds regardless of the clients' clocks.
 /// - Each holder has its own lease, which is renewed in the background. A crashed holder's permits expire with its TTL.
 /// - Waiters acquire in FIFO order regardless of their weights, so try_acquire() fails while anyone is waiting.
-///   Beyond client_options::max_queued_waiters, docs/primitives/semaphore.md lists the exceptions.
+///   Beyond client_options::max_queued_waiters, docs/managed/semaphore.md lists the exceptions.
 /// - The server records the limit, and rejects a client that declares a different one with errc::limit_differs.
 ///
 /// **Limits**

@@ -53,7 +53,7 @@ private:
 /// **Guarantees**
 /// - Each holder has its own lease, which is renewed in the background.
 /// - Readers and writers acquire in FIFO order, so neither starves. An upgrade takes priority over the queue.
-///   Beyond client_options::max_queued_waiters, docs/primitives/semaphore.md lists the exceptions.
+///   Beyond client_options::max_queued_waiters, docs/managed/semaphore.md lists the exceptions.
 /// - Upgrades and downgrades are atomic.
 /// - A writer's fencing token is larger than all earlier ones. Overlapping readers share one that is larger than the
 ///   previous writer's, so a resource that also checks reads can reject a stale writer.

@@ -37,7 +37,7 @@ std::vector<scenario> scenarios() {
     return all;
 }
 
-// The rules of docs/basic.md.
+// The rules of docs/core.md.
 bool is_expected_to_succeed(const scenario& each) {
     if (each.fault == event::short_stall) return true;
     if (!each.kind.can_reconnect) return false;
