@@ -1,6 +1,7 @@
 # tranca: distributed locks and semaphores backed by Redis.
 #
-# The targets are tranca::tranca and tranca::managed, the client tier. As a subproject, tranca builds nothing else.
+# The core is tranca::tranca, or tranca::header_only, and the optional managed locks are tranca::managed. As a subproject,
+# tranca builds only what the parent project links.
 cmake_minimum_required(VERSION 3.22...3.25)
 
 project(
@@ -15,7 +16,7 @@ if(NOT tranca_version STREQUAL "${PROJECT_VERSION_MAJOR};${PROJECT_VERSION_MINOR
   message(FATAL_ERROR "include/tranca/version.hpp does not have the version ${PROJECT_VERSION}")
 endif()
 
-option(TRANCA_BUILD_MANAGED "Build the client tier (needs C++20 and fmt); the basic tier needs only hiredis" ON)
+option(TRANCA_BUILD_MANAGED "Build the managed locks, which need C++20, if fmt is found" ON)
 option(TRANCA_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_BUILD_FUZZ "Build the fuzz targets (needs clang)" OFF)
 option(TRANCA_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
@@ -26,13 +27,32 @@ option(TRANCA_WARNINGS_AS_ERRORS "Treat compiler warnings as errors in a top-lev
 option(TRANCA_UNITY "Use a unity build, which is faster but can hide a missing include" ON)
 option(TRANCA_PLAIN_POSIX "Avoid Linux-specific system calls, to test the macOS and FreeBSD code on Linux" OFF)
 mark_as_advanced(TRANCA_UNITY TRANCA_PLAIN_POSIX)
-set(TRANCA_WITH_TLS AUTO CACHE STRING "TLS in the client tier: AUTO (if OpenSSL is found), ON or OFF")
+set(TRANCA_WITH_TLS AUTO CACHE STRING "TLS in the managed locks: AUTO (if OpenSSL is found), ON or OFF")
 set_property(CACHE TRANCA_WITH_TLS PROPERTY STRINGS AUTO ON OFF)
 set(TRANCA_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TRANCA_SANITIZE PROPERTY STRINGS "" address thread)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(cmake/top_level.cmake)
+endif()
+
+# The core needs only hiredis, so a reason for not building the managed locks is no error unless something links them.
+set(tranca_managed_needs "")
+if(NOT EXISTS "${PROJECT_SOURCE_DIR}/src/managed")
+  set(tranca_managed_needs "the sources in src/managed")
+elseif(NOT TRANCA_BUILD_MANAGED)
+  set(tranca_managed_needs "TRANCA_BUILD_MANAGED=ON")
+elseif(NOT TARGET fmt::fmt) # A parent project may bring its own.
+  find_package(fmt QUIET)
+  if(NOT TARGET fmt::fmt)
+    set(tranca_managed_needs "fmt (Debian, Ubuntu: libfmt-dev)")
+  endif()
+endif()
+if(tranca_managed_needs)
+  message(STATUS "tranca: only the core is built, because the managed locks and the CLI need ${tranca_managed_needs}")
+  foreach(part MANAGED TOOL FUZZ)
+    set(TRANCA_BUILD_${part} OFF)
+  endforeach()
 endif()
 
 include(cmake/systems.cmake)
@@ -44,37 +64,18 @@ list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 find_package(Hiredis 0.14.1 MODULE REQUIRED)
 find_package(Threads REQUIRED)
 
-add_library(tranca INTERFACE)
-add_library(tranca::tranca ALIAS tranca)
-target_compile_features(tranca INTERFACE cxx_std_17)
-target_link_libraries(tranca INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
-tranca_include_directory(tranca)
+add_subdirectory(src)
 
 if(TRANCA_BUILD_MANAGED)
-  if(NOT TARGET fmt::fmt) # A parent project may bring its own.
-    find_package(fmt QUIET)
-  endif()
-  if(NOT TARGET fmt::fmt)
-    message(FATAL_ERROR "The client tier of tranca needs fmt (Debian, Ubuntu: libfmt-dev). "
-                        "If you use only tranca::tranca, set TRANCA_BUILD_MANAGED to OFF.")
-  endif()
   include(cmake/tls.cmake)
   add_subdirectory(src/managed)
-  tranca_system_flags(tranca_managed)
 else()
-  message(STATUS "tranca: only the basic tier is built; the CLI needs TRANCA_BUILD_MANAGED")
-  foreach(part TOOL FUZZ)
-    set(TRANCA_BUILD_${part} OFF)
-  endforeach()
-  # GoogleTest is optional here, so that installing the basic tier needs only hiredis.
-  if(TRANCA_BUILD_TESTS AND NOT TARGET GTest::gmock)
-    find_package(GTest QUIET)
-  endif()
-  if(TRANCA_BUILD_TESTS AND NOT (TARGET GTest::gmock AND CMAKE_SYSTEM_NAME STREQUAL "Linux"))
-    message(STATUS "tranca: the tests of the basic tier are not built, because they need Linux and GoogleTest")
-    set(TRANCA_BUILD_TESTS OFF)
-  endif()
+  # CMake reports a link item with "::" as a missing target, and so shows this sentence to a project that links the stub.
+  add_library(tranca_managed INTERFACE)
+  target_link_libraries(tranca_managed INTERFACE "tranca::managed needs ${tranca_managed_needs} when tranca is configured")
 endif()
+add_library(tranca::managed ALIAS tranca_managed)
+set_target_properties(tranca_managed PROPERTIES EXPORT_NAME managed)
 
 if(TRANCA_BUILD_TOOL)
   find_package(CLI11 QUIET)
@@ -90,6 +91,17 @@ endif()
 
 if(TRANCA_INSTALL)
   include(cmake/install.cmake)
+endif()
+
+# GoogleTest is optional for the core alone, so that installing it needs only hiredis.
+if(TRANCA_BUILD_TESTS AND NOT TRANCA_BUILD_MANAGED)
+  if(NOT TARGET GTest::gmock)
+    find_package(GTest QUIET)
+  endif()
+  if(NOT TARGET GTest::gmock OR NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    message(STATUS "tranca: the tests of the core are not built, because they need Linux and GoogleTest")
+    set(TRANCA_BUILD_TESTS OFF)
+  endif()
 endif()
 
 if(TRANCA_BUILD_TESTS)

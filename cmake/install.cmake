@@ -3,17 +3,13 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(tranca_package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/tranca")
-set(tranca_installed_targets tranca)
 set(tranca_pkg_config_files tranca.pc)
-set(tranca_type "")
 if(TRANCA_BUILD_MANAGED)
-  list(APPEND tranca_installed_targets tranca_managed)
   list(APPEND tranca_pkg_config_files tranca-managed.pc)
-  get_target_property(tranca_type tranca_managed TYPE)
 endif()
 
-install(TARGETS ${tranca_installed_targets} EXPORT tranca_targets INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-# The .ipp files are for programs that compile the client tier through tranca/managed/src.hpp.
+install(TARGETS tranca_header_only tranca tranca_managed EXPORT tranca_targets
+        INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY include/tranca TYPE INCLUDE FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp")
 install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN "*.md" PATTERN site EXCLUDE)
 install(
@@ -22,15 +18,18 @@ install(
   FILE tranca-targets.cmake
   DESTINATION "${tranca_package_dir}")
 
-# A static library's users link hiredis and fmt too, so they find them with our module.
-set(TRANCA_STATIC FALSE)
+# The structures of hiredis differ between minor versions, so programs need the one that the library was compiled with.
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)" tranca_hiredis_series "${Hiredis_VERSION}")
 math(EXPR tranca_hiredis_next "${CMAKE_MATCH_2} + 1")
-set(TRANCA_HIREDIS_VERSIONS 0.14.1)
-if(tranca_type STREQUAL "STATIC_LIBRARY")
-  set(TRANCA_STATIC TRUE)
-  # The structures of hiredis differ between minor versions.
-  set(TRANCA_HIREDIS_VERSIONS "${tranca_hiredis_series}...<${CMAKE_MATCH_1}.${tranca_hiredis_next}")
+set(TRANCA_HIREDIS_VERSIONS "${tranca_hiredis_series}...<${CMAKE_MATCH_1}.${tranca_hiredis_next}")
+
+# The users of a static library link its private dependencies too.
+set(TRANCA_MANAGED_PACKAGES "")
+if(TRANCA_BUILD_MANAGED AND NOT BUILD_SHARED_LIBS)
+  set(TRANCA_MANAGED_PACKAGES fmt)
+  if(TRANCA_HAS_TLS)
+    list(APPEND TRANCA_MANAGED_PACKAGES OpenSSL)
+  endif()
 endif()
 
 configure_package_config_file(cmake/tranca-config.cmake.in "${PROJECT_BINARY_DIR}/package/tranca-config.cmake"
@@ -43,14 +42,14 @@ install(
   DESTINATION "${tranca_package_dir}")
 
 # pkg-config: paths are relative to the .pc file, so that the tree may be moved.
-set(TRANCA_PC_REQUIRES "hiredis >= 0.14.1, fmt")
+set(TRANCA_PC_REQUIRES fmt)
 if(TRANCA_HAS_TLS)
   string(APPEND TRANCA_PC_REQUIRES ", openssl")
 endif()
-# A static tranca must link without `--static`, which would also ask for what a static OpenSSL needs.
-set(TRANCA_PC_REQUIRES_FIELD Requires)
+# The static managed locks must link without `--static`, which would also ask for what a static OpenSSL needs.
 if(BUILD_SHARED_LIBS)
-  set(TRANCA_PC_REQUIRES_FIELD Requires.private)
+  set(TRANCA_PC_REQUIRES_PRIVATE "${TRANCA_PC_REQUIRES}")
+  set(TRANCA_PC_REQUIRES "")
 endif()
 set(TRANCA_PC_CFLAGS ${TRANCA_SYSTEM_CFLAGS})
 list(TRANSFORM TRANCA_SYSTEM_LIBRARIES PREPEND -l OUTPUT_VARIABLE TRANCA_PC_LIBS)
@@ -85,9 +84,12 @@ set(CPACK_PACKAGE_CONTACT "The authors of tranca")
 set(CPACK_DEBIAN_PACKAGE_NAME libtranca-dev)
 set(CPACK_DEBIAN_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libhiredis-dev, libfmt-dev")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS libhiredis-dev)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_STRIP_FILES ON)
+if(TRANCA_BUILD_MANAGED)
+  string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libfmt-dev")
+endif()
 if(TRANCA_HAS_TLS)
   string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libssl-dev")
 endif()

@@ -52,13 +52,15 @@ function(tranca_test_flags target)
 endfunction()
 
 # Configures a target of tests or fixtures, whose sources implicitly include managed/support/internals.hpp. With CORE, the
-# target is compiled as that C++ standard, does not depend on the client tier, and includes only support/common.hpp.
+# target is compiled as that C++ standard, does not depend on the managed locks, and includes only support/common.hpp. It
+# links the compiled core unless HEADER_ONLY is given.
 #
-#   tranca_test_code(TARGET [CORE 17|20])
+#   tranca_test_code(TARGET [CORE 17|20 [HEADER_ONLY]])
 function(tranca_test_code target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CORE" "")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY" "CORE" "")
   if(arg_CORE)
     set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_CORE} CXX_STANDARD_REQUIRED ON)
+    target_link_libraries(${target} PRIVATE $<IF:$<BOOL:${arg_HEADER_ONLY}>,tranca::header_only,tranca::tranca>)
     # tranca/tranca.hpp is left out, so that editing it does not recompile gmock.
     target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
   else()
@@ -100,9 +102,9 @@ endfunction()
 
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
 #
-#   tranca_add_tests(NAME pattern... [CORE 17|20] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
+#   tranca_add_tests(NAME pattern... [CORE 17|20 [HEADER_ONLY]] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "CORE;SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY;REAL_TIME" "CORE;SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
   tranca_test_code(${name} ${ARGN}) # Each of these two ignores the arguments that it does not know.

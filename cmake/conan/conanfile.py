@@ -1,5 +1,5 @@
 # The recipe for Conan 2. It uses the system's hiredis and fmt. With C++17, as in Conan's default profile, the package has
-# only the basic tier.
+# only the core.
 #
 #   conan create cmake/conan      then require tranca/VERSION, and find_package(tranca)
 import os
@@ -27,7 +27,7 @@ class Tranca(ConanFile):
         return os.path.join(self.recipe_folder, "..", "..")
 
     @property
-    def _has_client_tier(self):
+    def _has_managed_locks(self):
         return valid_min_cppstd(self, 20)
 
     def export_sources(self):
@@ -42,8 +42,8 @@ class Tranca(ConanFile):
         check_min_cppstd(self, 17)
 
     def system_requirements(self):
-        for_client_tier = ["libfmt-dev", "libssl-dev"] if self._has_client_tier else []
-        Apt(self).install(["libhiredis-dev", *for_client_tier], check=True)
+        for_managed_locks = ["libfmt-dev", "libssl-dev"] if self._has_managed_locks else []
+        Apt(self).install(["libhiredis-dev", *for_managed_locks], check=True)
 
     def layout(self):
         cmake_layout(self)
@@ -52,7 +52,7 @@ class Tranca(ConanFile):
         toolchain = CMakeToolchain(self)
         for part in "TESTS", "EXAMPLES", "BENCH", "TOOL":
             toolchain.cache_variables[f"TRANCA_BUILD_{part}"] = False
-        toolchain.cache_variables["TRANCA_BUILD_MANAGED"] = self._has_client_tier
+        toolchain.cache_variables["TRANCA_BUILD_MANAGED"] = self._has_managed_locks
         toolchain.generate()
 
     def build(self):
@@ -68,4 +68,5 @@ class Tranca(ConanFile):
         # The library's own package files know what it was built with.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = [os.path.join("lib", "cmake", "tranca")]
-        self.cpp_info.libs = ["tranca"] if self._has_client_tier else []
+        self.cpp_info.libs = ["tranca-managed", "tranca"] if self._has_managed_locks else ["tranca"]
+        self.cpp_info.defines = ["TRANCA_COMPILED_LIB"]

@@ -27,10 +27,7 @@ struct argument : std::string {
     argument(std::string_view text) : std::string(text) {}
     argument(std::nullptr_t) = delete;
 
-    argument(const char* text) {
-        if (text == nullptr) throw error(errc::invalid_argument, "an argument of a command is a null pointer");
-        assign(text);
-    }
+    argument(const char* text);
 
     // For other string classes, such as std::pmr::string.
     template <
@@ -64,7 +61,7 @@ public:
 
     /// Copies a braced list, such as `{"INCRBY", key, 5}`.
     /// @throws error with errc::invalid_argument for a null pointer.
-    arguments(std::initializer_list<detail::argument> words) : vector(words) {}
+    arguments(std::initializer_list<detail::argument> words);
 
     /// Copies the strings between two iterators.
     template <class Iterator, class = detail::if_iterator_over<Iterator, std::string_view>>
@@ -88,7 +85,7 @@ public:
     command_list() = default;
 
     /// Copies a braced list in which each command has its own braces, such as `{{"INCR", a}, {"DEL", b}}`.
-    command_list(std::initializer_list<arguments> commands) : vector(commands) {}
+    command_list(std::initializer_list<arguments> commands);
 
     /// Copies a container of commands, such as a `std::vector<std::vector<std::string>>`.
     template <class Range, class = detail::if_range_of<Range, arguments>>
@@ -97,3 +94,7 @@ public:
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/protocol/arguments.ipp>
+#endif

@@ -13,8 +13,8 @@
 
 #include <tranca/adapter.hpp>
 #include <tranca/arguments.hpp>
+#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/recovery/recovery.hpp>
-#include <tranca/detail/session/owned_pool.hpp>
 #include <tranca/options.hpp>
 #include <tranca/reply.hpp>
 
@@ -69,7 +69,7 @@ public:
 
     /// Uses the server that `options` describes.
     /// @throws error with errc::invalid_argument for a bad option.
-    explicit connection(const connection_options& options) : session_(std::make_shared<detail::owned_pool>(options)) {}
+    explicit connection(const connection_options& options);
 
     /// Opens its contexts with a function, which lets you set up TLS.
     ///
@@ -78,13 +78,15 @@ public:
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
-    explicit connection(context_factory factory, int max_connections = 1)
-        : session_(std::make_shared<detail::owned_pool>(std::move(factory), max_connections)) {}
+    explicit connection(context_factory factory, int max_connections = 1);
 
     /// Uses the application's own context, pool or client.
     ///
     /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or redis_plus_plus_adapter().
-    explicit connection(const adapter& client) : session_(client.session_) {}
+    explicit connection(const adapter& client);
+
+    /// Closes the contexts that it owns.
+    ~connection();
 
     /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection(const connection&) = delete;
@@ -96,7 +98,7 @@ public:
     /// this only to detect a bad configuration early.
     ///
     /// @throws error if the server is unavailable, or rejects the credentials or the database.
-    void connect() { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
+    void connect();
 
     /// Runs one command, and never applies it twice.
     ///
@@ -104,51 +106,23 @@ public:
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
     ///     behind.
     /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
-    reply command(const arguments& name_and_arguments) {
-        const auto words = detail::words_of(name_and_arguments);
-        require_stateless(words);
-        // A script may return TRYAGAIN itself, after it has written.
-        if (detail::runs_a_script(words.front())) return session_->application_command(words);
-        return run([&] { return session_->application_command(words); });
-    }
+    reply command(const arguments& name_and_arguments);
 
     /// Runs commands atomically in one round trip, between MULTI and EXEC. Through a function or redis-plus-plus, they
     /// run as a script instead, which stops at the first error.
     ///
     /// @return an array with one reply per command.
     /// @throws error as command() does.
-    reply transaction(const command_list& commands) {
-        const auto words = stateless_words_of(commands);
-        return run([&] { return session_->transaction(words); });
-    }
+    reply transaction(const command_list& commands);
 
     /// Runs several commands in one round trip, or in one each through a function or redis-plus-plus.
     ///
     /// @return one reply per command. Error replies are returned rather than thrown.
     /// @throws error if a command is empty or rejected, or if the connection fails.
-    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) {
-        const auto words = stateless_words_of(commands);
-        return run([&] { return session_->pipeline(words); });
-    }
+    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands);
 
 private:
     friend class detail::holder_store;
-
-    static void require_stateless(const detail::command_words& words) {
-        if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
-        if (!detail::changes_state(words)) return;
-        throw error(errc::invalid_argument,
-                    std::string{words.front()} +
-                        " is not supported, because the next request may use another context; use transaction(), "
-                        "connection_options, a context factory or a context of your own");
-    }
-
-    static std::vector<detail::command_words> stateless_words_of(const command_list& commands) {
-        auto words = detail::words_of(commands);
-        for (const auto& each : words)
-            require_stateless(each);
-        return words;
-    }
 
     template <class Request>
     std::invoke_result_t<Request> run(const Request& request) {
@@ -161,3 +135,7 @@ private:
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/recovery/connection.ipp>
+#endif

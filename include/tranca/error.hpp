@@ -10,7 +10,6 @@
 #include <string_view>
 #include <system_error>
 
-#include <tranca/detail/util/error_table.hpp>
 #include <tranca/errc.hpp>
 
 namespace tranca {
@@ -19,17 +18,10 @@ inline namespace TRANCA_ABI {
 // The next two functions are exported so that a program and its shared libraries use the same category objects.
 
 /// Converts an error_kind to std::error_condition, which calls this function implicitly.
-[[nodiscard]] TRANCA_API inline std::error_condition make_error_condition(error_kind kind) noexcept {
-    static const std::error_category& category = detail::immortal_instance<detail::kind_category>();
-    return {static_cast<int>(kind), category};
-}
+[[nodiscard]] TRANCA_API std::error_condition make_error_condition(error_kind kind) noexcept;
 
 /// Returns the category of `errc`, whose name is "tranca".
-[[nodiscard]] TRANCA_API inline const std::error_category& error_category() noexcept {
-    static const std::error_category& category =
-        detail::immortal_instance<detail::errc_category>(make_error_condition(error_kind::temporary).category());
-    return category;
-}
+[[nodiscard]] TRANCA_API const std::error_category& error_category() noexcept;
 
 /// Converts an errc to std::error_code, which calls this function implicitly.
 [[nodiscard]] inline std::error_code make_error_code(errc code) noexcept {
@@ -42,10 +34,7 @@ inline namespace TRANCA_ABI {
 }
 
 /// Tests for a kind of error. This also works for an error from another copy of the library.
-[[nodiscard]] inline bool operator==(const std::error_code& code, error_kind kind) noexcept {
-    return std::string_view{code.category().name()} == "tranca" &&
-           detail::kind_of(static_cast<errc>(code.value())) == kind;
-}
+[[nodiscard]] bool operator==(const std::error_code& code, error_kind kind) noexcept;
 
 #ifndef __cpp_impl_three_way_comparison  // C++20 derives these from the above.
 /// Negates the corresponding equality test.
@@ -85,10 +74,7 @@ public:
     /// @param code The cause.
     /// @param text A description of the operation, including the key or option that it involved.
     /// @param outcome Whether the command may have taken effect.
-    error(errc code, const std::string& text, effect outcome = effect::none)
-        : std::system_error(make_error_code(code), detail::without_code_message(code, text)),
-          text_(std::make_shared<const std::string>(detail::without_code_message(code, text))),
-          outcome_(outcome) {}
+    error(errc code, const std::string& text, effect outcome = effect::none);
 
     /// Returns whether the command may have taken effect despite the failure.
     [[nodiscard]] bool in_doubt() const noexcept { return outcome_ == effect::in_doubt; }
@@ -114,5 +100,15 @@ public:
     explicit lease_lost(const std::string& text) : error(errc::lease_lost, text) {}
 };
 
+namespace detail {
+
+/// Returns the same error with another effect.
+[[nodiscard]] error with_effect(const error& failure, effect outcome);
+
+}  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/util/error.ipp>
+#endif

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/leases/guarded_transaction.hpp>
 #include <tranca/detail/leases/holder_store.hpp>
 #include <tranca/release_result.hpp>
 
@@ -18,7 +17,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 class guard_renewer;
-}
+class guarded_transaction;
+}  // namespace detail
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
 ///
@@ -147,27 +147,7 @@ public:
     /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock
     ///     operation, the next call or the destructor tries again. The result is also unknown if a retry finds the lock
     ///     gone, and an earlier request may have released it in time.
-    release_result release() noexcept {
-        if (is_released()) return release_result::not_held;
-        if (*this) {
-            lease_.was_given_up_in_time = true;
-            lease_.end = detail::os::time_with_suspensions();
-        }
-        try {
-            const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
-            lease_.is_released = true;
-
-            if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
-            const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();
-            if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
-            return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
-        } catch (...) {
-            if (lease_.may_release_later) store_->release_later(lease_.owner);
-            lease_.may_release_later = false;
-            lease_.is_release_in_doubt = true;
-            return release_result::unknown;
-        }
-    }
+    release_result release() noexcept;
 
     /// Gives up the guard without releasing the lock, which then remains until its TTL ends.
     void abandon() noexcept { lease_.is_released = true; }
@@ -215,48 +195,9 @@ private:
         lease_.replies = std::move(replies);
     }
 
-    reply run_transaction(const std::vector<detail::command_words>& commands, bool releases) {
-        if (empty()) throw lease_lost("nothing was written, because the guard is empty");
-        try {
-            const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
-            if (!*this) detail::throw_lock_not_held(store_->key);
-
-            const auto result = send_transaction(script);
-            detail::require_all_succeeded(result[0], commands);
-            lease_.is_released = result[1].succeeded();
-            if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
-            return result[0];
-        } catch (const lease_lost&) {
-            throw;
-        } catch (const error& failure) {
-            throw store_->cannot("run a transaction under", failure);
-        }
-    }
-
-    // The guard stays false unless the outcome is known, because a late script could overwrite the holder's next write.
-    reply send_transaction(const detail::guarded_transaction& script) {
-        const auto lease_end = std::exchange(lease_.end, detail::os::time_with_suspensions());
-        try {
-            auto result = script.send();
-            if (!result.is_nil()) {
-                lease_.end = lease_end;
-                return result;
-            }
-        } catch (const error& failure) {
-            if (!failure.in_doubt()) lease_.end = lease_end;
-            throw;
-        }
-        detail::throw_lock_not_held(store_->key);
-    }
-
-    detail::ownership send_release() {
-        try {
-            return store_->release(lease_.owner);
-        } catch (const error& failure) {
-            if (failure.in_doubt()) lease_.is_release_in_doubt = true;
-            throw;
-        }
-    }
+    reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);
+    reply send_transaction(const detail::guarded_transaction& script);
+    detail::ownership send_release();
 
     std::shared_ptr<const detail::holder_store> store_;
     lease lease_{};
@@ -264,3 +205,7 @@ private:
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/guard.ipp>
+#endif

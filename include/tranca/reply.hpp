@@ -8,8 +8,9 @@
 #include <string>
 #include <utility>
 
-#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/error.hpp>
+
+struct redisReply;
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -22,48 +23,32 @@ class reply {
 public:
     /// Takes ownership of a reply from hiredis.
     /// @throws error with errc::connection_lost if `received` is null, which is how hiredis reports a failure.
-    explicit reply(redisReply* received) : reply(std::shared_ptr<redisReply>{received, ::freeReplyObject}) {}
+    explicit reply(redisReply* received);
 
     /// Takes a reply that a std::shared_ptr or std::unique_ptr owns.
     /// @throws error with errc::connection_lost if `received` is null.
-    explicit reply(std::shared_ptr<const redisReply> received) : reply_(std::move(received)) {
-        if (!reply_) throw error(errc::connection_lost, "the client returned no reply", effect::in_doubt);
-    }
+    explicit reply(std::shared_ptr<const redisReply> received);
 
     /// Returns whether the reply is nil, as for a missing key.
-    [[nodiscard]] bool is_nil() const noexcept { return reply_->type == REDIS_REPLY_NIL; }
+    [[nodiscard]] bool is_nil() const noexcept;
 
     /// Returns whether the reply is an error, whose message is text().
-    [[nodiscard]] bool is_error() const noexcept { return reply_->type == REDIS_REPLY_ERROR; }
+    [[nodiscard]] bool is_error() const noexcept;
 
     /// Returns the result of a conditional command such as SETNX or SET NX: true for 1 or OK, and false for 0 or nil.
-    [[nodiscard]] bool succeeded() const {
-        if (is_nil()) return false;
-        if (reply_->type == REDIS_REPLY_STATUS && text() == "OK") return true;
-        expect(reply_->type == REDIS_REPLY_INTEGER && (integer() == 0 || integer() == 1), "OK, nil, 1 or 0");
-        return integer() == 1;
-    }
+    [[nodiscard]] bool succeeded() const;
 
     /// Returns the value of an integer reply.
-    [[nodiscard]] std::int64_t integer() const {
-        expect(reply_->type == REDIS_REPLY_INTEGER, "an integer");
-        return reply_->integer;
-    }
+    [[nodiscard]] std::int64_t integer() const;
 
     /// Returns a copy of a string, status or error reply.
-    [[nodiscard]] std::string text() const {
-        expect(reply_->str != nullptr, "a string");
-        return {reply_->str, reply_->len};
-    }
+    [[nodiscard]] std::string text() const;
 
     /// Returns the number of elements of an array, or zero for any other reply.
-    [[nodiscard]] std::size_t size() const noexcept { return reply_->elements; }
+    [[nodiscard]] std::size_t size() const noexcept;
 
     /// Returns an element of an array. The element may outlive this object.
-    [[nodiscard]] reply operator[](std::size_t index) const {
-        expect(index < size(), "an array with more elements");
-        return reply{*this, reply_->element[index]};
-    }
+    [[nodiscard]] reply operator[](std::size_t index) const;
 
     /// Returns the underlying hiredis object.
     [[nodiscard]] const redisReply& native_handle() const noexcept { return *reply_; }
@@ -71,12 +56,14 @@ public:
 private:
     reply(const reply& array, const redisReply* element) noexcept : reply_(array.reply_, element) {}
 
-    static void expect(bool has_type, const char* type) {
-        if (!has_type) throw error(errc::protocol, std::string{"expected "} + type);
-    }
+    static void expect(bool has_type, const char* type);
 
     std::shared_ptr<const redisReply> reply_;
 };
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/protocol/reply.ipp>
+#endif

@@ -1,4 +1,4 @@
-# Compiles the client tier from the .ipp files that include/tranca/managed/src.hpp lists.
+# Compiles the managed locks from the .ipp files that include/tranca/managed/src.hpp lists.
 
 set(include "${PROJECT_SOURCE_DIR}/include/tranca/managed")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${include}/src.hpp")
@@ -6,30 +6,15 @@ file(STRINGS "${include}/src.hpp" sources REGEX "^#include <tranca/managed/detai
 list(TRANSFORM sources REPLACE "^#include <tranca/managed/(.*)>$" "${include}/\\1")
 set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 
-add_library(tranca_managed ${sources})
-add_library(tranca::managed ALIAS tranca_managed)
-target_include_directories(tranca_managed PRIVATE "${PROJECT_SOURCE_DIR}/include")
-tranca_include_directory(tranca_managed)
+tranca_add_library(tranca_managed ${sources})
+set_target_properties(tranca_managed PROPERTIES OUTPUT_NAME tranca-managed CXX_VISIBILITY_PRESET hidden)
 target_compile_features(tranca_managed PUBLIC cxx_std_20)
-# Position-independent also as a static library, so that it can be linked into a shared object, such as a plug-in.
-set_target_properties(
-  tranca_managed
-  PROPERTIES EXPORT_NAME managed
-             OUTPUT_NAME tranca-managed
-             VERSION ${PROJECT_VERSION}
-             SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-             POSITION_INDEPENDENT_CODE ON
-             CXX_VISIBILITY_PRESET hidden
-             VISIBILITY_INLINES_HIDDEN ON
-             WINDOWS_EXPORT_ALL_SYMBOLS ON)
-
-# Lets GCC inline the exported functions within the library.
-target_compile_options(tranca_managed PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+tranca_system_flags(tranca_managed)
 
 target_link_libraries(
   tranca_managed
-  PUBLIC Threads::Threads
-  PRIVATE Hiredis::hiredis fmt::fmt ${CMAKE_DL_LIBS})
+  PUBLIC tranca::tranca
+  PRIVATE fmt::fmt ${CMAKE_DL_LIBS})
 if(TRANCA_HAS_TLS)
   target_link_libraries(tranca_managed PRIVATE OpenSSL::SSL OpenSSL::Crypto)
   target_compile_definitions(tranca_managed PRIVATE TRANCA_WITH_TLS=1)
@@ -41,9 +26,7 @@ set_target_properties(tranca_managed PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNIT
 set_source_files_properties("${include}/detail/net/tls.ipp" "${include}/detail/protocol/scripts.ipp"
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-tranca_warnings(tranca_managed)
 if(PROJECT_IS_TOP_LEVEL AND NOT MSVC)
   # OpenSSL's macros are full of C casts.
   set_source_files_properties("${include}/detail/net/tls.ipp" PROPERTIES COMPILE_OPTIONS -Wno-old-style-cast)
 endif()
-tranca_sanitize(tranca_managed)

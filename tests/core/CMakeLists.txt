@@ -1,10 +1,11 @@
-# The basic tier. These tests also build without the client tier, and those in contract are compiled as C++17.
+# The tests of the core, which build without the managed locks. Those in contract use C++17 and the header-only form, and
+# the others use the compiled one.
 tranca_add_tests(core_test *_test.cpp CORE 20 SHARDS 2)
-tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 SHARDS 6)
+tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 HEADER_ONLY SHARDS 6)
 
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
 add_library(core_plugin MODULE plugin.cpp)
-target_link_libraries(core_plugin PRIVATE tranca::tranca)
+target_link_libraries(core_plugin PRIVATE tranca::header_only)
 set_target_properties(core_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 tranca_warnings(core_plugin)
 tranca_test_flags(core_plugin)

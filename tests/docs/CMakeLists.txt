@@ -30,7 +30,7 @@ foreach(source IN LISTS sources)
   cmake_path(GET source STEM name)
   add_executable(${name} "${source}")
   target_include_directories(${name} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
-  target_link_libraries(${name} PRIVATE tranca::tranca tranca::managed $<TARGET_NAME_IF_EXISTS:tranca_redis_plus_plus>)
+  target_link_libraries(${name} PRIVATE tranca::managed $<TARGET_NAME_IF_EXISTS:tranca_redis_plus_plus>)
   target_compile_options(${name} PRIVATE -Werror=unused-result) # A discarded guard releases its lock at once.
   tranca_test_flags(${name})
   tranca_asio_sources("${source}")

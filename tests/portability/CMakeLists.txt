@@ -1,6 +1,6 @@
 # This test has no platform requirements beyond those of the library, so `run` can also build it for other platforms.
 add_executable(portable_program portable_program.cpp)
-target_link_libraries(portable_program PRIVATE tranca::managed tranca::tranca $<$<PLATFORM_ID:Windows>:ws2_32>)
+target_link_libraries(portable_program PRIVATE tranca::managed $<$<PLATFORM_ID:Windows>:ws2_32>)
 tranca_warnings(portable_program)
 if(COMMAND tranca_test_flags)
   tranca_test_flags(portable_program)

@@ -1,5 +1,6 @@
 #include "verify/interleave/worker.hpp"
 
+#include <tranca/detail/session/round_trip.hpp>
 #include <tranca/managed/detail/runtime/client_state.hpp>
 #include <tranca/managed/detail/runtime/io_loop.hpp>
 
@@ -41,8 +42,8 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
 }
 
 redisContext* worker::connect_to_gate() {
-    detail::hiredis::context_ptr context{::redisConnectUnix(gate_.socket_path().c_str())};
-    ::redisSetTimeout(context.get(), detail::os::to_timeval(1h));
+    tranca::detail::hiredis::context_ptr context{::redisConnectUnix(gate_.socket_path().c_str())};
+    ::redisSetTimeout(context.get(), tranca::detail::os::to_timeval(1h));
     thread_.stepped_socket = context->fd;
     return context.release();
 }

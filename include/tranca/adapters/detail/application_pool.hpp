@@ -48,8 +48,7 @@ public:
     application_pool(std::function<std::shared_ptr<redisContext>()> lend, bool is_thread_safe)
         : lend_(std::move(lend)), is_thread_safe_(is_thread_safe) {}
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands,
-                                const hiredis::undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
         const auto context = borrow_open_context();
         auto replies = hiredis::lent_round_trip(*context, commands, undo);
         hiredis::invalidate_if_demoted(*context, commands, replies);

@@ -18,8 +18,7 @@ class borrowed_context final : public session {
 public:
     explicit borrowed_context(redisContext& context) { reset(context); }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands,
-                                const hiredis::undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
         const turn exclusive{state_.get()};
         if (exclusive.shared.context == nullptr) throw error(errc::forked, "the borrowed redisContext");
         return hiredis::lent_round_trip(*exclusive.shared.context, commands, undo);

@@ -55,7 +55,9 @@ return 1
     store_kind kind() const noexcept override { return store_kind::atomic_permits; }
 
     // The suffix lets the CLI recognize this kind of semaphore and show its limit.
-    std::string new_owner_token() const override { return labeled_token() + '/' + std::to_string(limit_); }
+    std::string new_owner_token() const override {
+        return holder_store::new_owner_token() + '/' + std::to_string(limit_);
+    }
 
 private:
     std::int64_t limit_;

@@ -14,15 +14,13 @@ namespace detail {
 /// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
 class claim_requests {
 public:
-    claim_requests(const holder_store& store, const std::string& owner) : store_(store), owner_(owner) {}
+    claim_requests(const holder_store& store, const std::string& owner);
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
-    reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
+    reply command(const command_words& words);
 
-    reply transaction(std::vector<command_words> commands) {
-        return answered(store_.redis.transaction(std::move(commands), undo_));
-    }
+    reply transaction(std::vector<command_words> commands);
 
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
@@ -37,10 +35,14 @@ private:
 
     const holder_store& store_;
     const std::string& owner_;
-    const hiredis::undo_command undo_ = [this] { return store_.release_command(owner_); };
+    const undo_command undo_;
     bool has_begun_ = false;
 };
 
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/claim_requests.ipp>
+#endif

@@ -6,11 +6,9 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
-#include <system_error>
 #include <thread>
 #include <utility>
 
-#include <tranca/detail/system/threads.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {
@@ -51,21 +49,9 @@ private:
 class guard_renewer {
 public:
     /// Takes over `held`, which must not be empty, unless its connection is not thread-safe.
-    explicit guard_renewer(guard& held) : store_(held.store_), lease_(end_of(held)) {
-        if (!store_->redis.is_thread_safe())
-            throw store_->cannot("renew", {errc::invalid_argument, "the connection is not known to be thread-safe"});
-        held_ = std::move(held);
-        try {
-            if (store_->has_ttl()) thread_ = os::start_thread_without_signals([this] { renew_while_valid(); });
-        } catch (const std::system_error& failure) {
-            throw store_->cannot("renew", {errc::no_resources, failure.what()});
-        }
-    }
+    explicit guard_renewer(guard& held);
 
-    ~guard_renewer() {
-        give_up();
-        if (thread_.joinable()) thread_.join();
-    }
+    ~guard_renewer();
 
     /// Returns true in a forked child, which has no thread and may have inherited a locked mutex. It must call only the
     /// const functions, and must not destroy this object.
@@ -102,14 +88,7 @@ public:
 
     /// Ends the lease and the renewals, and waits for one that is in progress. Returns the guard, which the caller then
     /// has to itself.
-    guard& give_up() noexcept {
-        const bool was_valid = lease_.is_valid(os::time_with_suspensions());
-        lease_.give_up();
-        const std::lock_guard lock{mutex_};
-        if (!was_valid) expire_guard();
-        changed_.notify_one();
-        return held_;
-    }
+    guard& give_up() noexcept;
 
 private:
     // Exclusive access to the guard, whose state is published afterward.
@@ -138,23 +117,9 @@ private:
         return time_left() - whole_lease_ / 3 * 2;
     }
 
-    void renew_while_valid() {
-        const auto retry_pause = std::min<std::chrono::nanoseconds>(whole_lease_ / 20, milliseconds{500});
-        std::unique_lock lock{mutex_};
-        while (time_left().count() > 0) {
-            if (time_until_renewal().count() <= 0) try_to_extend();
-            if (time_left().count() > 0) changed_.wait_for(lock, (std::max)(time_until_renewal(), retry_pause));
-        }
-    }
+    void renew_while_valid();
 
-    void try_to_extend() noexcept {
-        try {
-            held_.extend();
-            publish();
-        } catch (...) {
-            // The lease runs on, and the application learns of a lasting failure when it ends.
-        }
-    }
+    void try_to_extend() noexcept;
 
     const std::shared_ptr<const holder_store> store_;
     const std::chrono::nanoseconds whole_lease_ = store_->new_lease_end() - os::time_with_suspensions();
@@ -171,3 +136,7 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/guard_renewer.ipp>
+#endif

@@ -7,6 +7,7 @@
 
 #include <tranca/detail/leases/holder_store.hpp>
 #include <tranca/detail/protocol/scripted_transaction.hpp>
+#include <tranca/detail/session/round_trip.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

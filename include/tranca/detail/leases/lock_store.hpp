@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include <tranca/detail/leases/holder_store.hpp>
-#include <tranca/detail/protocol/check_and_delete.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -13,27 +12,13 @@ namespace detail {
 /// A string key that holds the owner token, as all three basic locks use.
 class lock_store final : public holder_store {
 public:
-    lock_store(connection& server, std::string_view name, const naive_lock_options& options)
-        : holder_store(server, options.prefix, name, std::nullopt) {}
+    lock_store(connection& server, std::string_view name, const naive_lock_options& options);
 
-    lock_store(connection& server, std::string_view name, const lock_options& options)
-        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+    lock_store(connection& server, std::string_view name, const lock_options& options);
 
-    arguments release_command(const std::string& owner) const override {
-        return {"EVAL", check_and_delete, "1", key, owner};
-    }
+    arguments release_command(const std::string& owner) const override;
 
-    arguments extend_command(const std::string& owner) const override {
-        constexpr std::string_view check_and_expire = R"lua(
-local owner = redis.call('GET', KEYS[1])
-if not owner then return 0 end
-if owner ~= ARGV[1] then return -1 end
-if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-return 1
-)lua";
-        return {"EVAL", check_and_expire, "1", key, owner, ttl_ms_};
-    }
+    arguments extend_command(const std::string& owner) const override;
 
     store_kind kind() const noexcept override { return store_kind::lock; }
 
@@ -44,3 +29,7 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/lock_store.ipp>
+#endif

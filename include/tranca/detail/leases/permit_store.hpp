@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

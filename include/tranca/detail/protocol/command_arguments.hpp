@@ -8,6 +8,7 @@
 
 #include <tranca/detail/protocol/commands.hpp>
 #include <tranca/detail/util/parsing.hpp>
+#include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -42,6 +43,22 @@ namespace detail {
         return index_after(command, 1, {"BLOCK"}) < index_after(command, 1, {"STREAMS"});
     return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
                                        "BZMPOP", "WAIT", "WAITAOF"});
+}
+
+/// Returns whether a command is known never to write. Others are not safe to run in an attempt, which may be repeated.
+[[nodiscard]] inline bool only_reads(std::string_view name) noexcept {
+    // clang-format off
+    return is_one_of(name, {
+        "EXISTS", "TYPE", "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "DUMP", "SORT_RO", "TIME",
+        "GET", "MGET", "GETRANGE", "STRLEN", "LCS", "GETBIT", "BITCOUNT", "BITPOS", "BITFIELD_RO",
+        "HGET", "HMGET", "HGETALL", "HKEYS", "HVALS", "HLEN", "HEXISTS", "HSTRLEN", "HRANDFIELD", "HSCAN",
+        "LINDEX", "LLEN", "LPOS", "LRANGE",
+        "SCARD", "SISMEMBER", "SMISMEMBER", "SMEMBERS", "SRANDMEMBER", "SSCAN", "SDIFF", "SINTER", "SINTERCARD", "SUNION",
+        "ZCARD", "ZCOUNT", "ZLEXCOUNT", "ZSCORE", "ZMSCORE", "ZRANK", "ZREVRANK", "ZRANDMEMBER", "ZSCAN",
+        "ZRANGE", "ZRANGEBYSCORE", "ZRANGEBYLEX", "ZREVRANGE", "ZREVRANGEBYSCORE", "ZREVRANGEBYLEX",
+        "ZDIFF", "ZINTER", "ZINTERCARD", "ZUNION",
+        "XLEN", "XRANGE", "XREVRANGE", "XREAD", "XPENDING", "GEOPOS", "GEODIST", "GEOHASH", "GEOSEARCH", "JSON.GET"});
+    // clang-format on
 }
 
 /// Returns the keys of a command. Other commands, such as a module's or BLPOP, are assumed to start with their only

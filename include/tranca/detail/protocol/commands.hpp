@@ -2,11 +2,11 @@
 
 // What both tiers need to know about the application's Redis commands. A command must have at least its name.
 
+#include <functional>
 #include <string_view>
 #include <vector>
 
 #include <tranca/arguments.hpp>
-#include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -15,39 +15,25 @@ namespace detail {
 /// The name of a command, followed by its arguments.
 using command_words = std::vector<std::string_view>;
 
-/// Returns views of a command, which has to outlive them.
-[[nodiscard]] inline command_words words_of(const arguments& command) { return {command.begin(), command.end()}; }
+/// Returns the command that takes back a request, for a server that may still run it after its timeout. May be empty.
+using undo_command = std::function<arguments()>;
 
-[[nodiscard]] inline std::vector<command_words> words_of(const command_list& commands) {
-    std::vector<command_words> result;
-    for (const auto& each : commands)
-        result.push_back(words_of(each));
-    return result;
-}
+/// Returns views of a command, which has to outlive them.
+[[nodiscard]] command_words words_of(const arguments& command);
+
+[[nodiscard]] std::vector<command_words> words_of(const command_list& commands);
 
 /// Returns whether the command affects later commands on the same connection.
-[[nodiscard]] inline bool changes_state(const command_words& command) {
-    if (is_one_of(command.front(), {"CLIENT"}) && command.size() > 1)
-        return is_one_of(command[1],
-                         {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH", "CAPA"});
-    if (is_one_of(command.front(), {"SCRIPT"}) && command.size() > 1) return is_one_of(command[1], {"DEBUG"});
-    return is_one_of(
-        command.front(),
-        {"SELECT",     "AUTH",        "HELLO",        "RESET",        "MULTI",  "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
-         "SSUBSCRIBE", "MONITOR",     "READONLY",     "READWRITE",    "ASKING", "QUIT",  "EXEC",      "DISCARD",
-         "UNWATCH",    "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC",   "PSYNC", "REPLCONF"});
-}
+[[nodiscard]] bool changes_state(const command_words& command);
 
-[[nodiscard]] inline bool runs_a_script(std::string_view name) noexcept {
-    return is_one_of(name, {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO"});
-}
+[[nodiscard]] bool runs_a_script(std::string_view name) noexcept;
 
-[[nodiscard]] inline bool has_script(const std::vector<command_words>& commands) noexcept {
-    for (const auto& each : commands)
-        if (runs_a_script(each.front())) return true;
-    return false;
-}
+[[nodiscard]] bool has_script(const std::vector<command_words>& commands) noexcept;
 
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/protocol/commands.ipp>
+#endif

@@ -103,11 +103,6 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
     return starts_with(reply_text, too_long_without_auth);
 }
 
-/// Returns the same error with another effect.
-[[nodiscard]] inline error with_effect(const error& failure, effect outcome) {
-    return {failure.reason(), failure.text(), outcome};
-}
-
 /// Converts an error reply to one of the library's own commands.
 [[nodiscard]] inline error error_from_reply(std::string_view reply_text) {
     if (starts_with(reply_text, too_long_without_auth))

@@ -2,11 +2,10 @@
 
 // Decides what a lock operation does after a failure. Nothing here performs I/O or reads a clock.
 
-#include <algorithm>
 #include <optional>
 
-#include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/detail/recovery/backoff.hpp>
+#include <tranca/error.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -35,20 +34,7 @@ public:
         : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
 
     /// Returns the step after a failure, `elapsed` after the start of the operation.
-    [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
-        const auto reason = failure.reason();
-        if (failure.in_doubt()) outcome_ = effect::in_doubt;
-        if (!can_reconnect_ || (failure.in_doubt() && !tolerates_doubt(reason))) return step::give_up;
-        if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
-        if (kind_ == operation::application_command) return step::give_up;
-
-        if (has_retried_) return step::give_up;
-        has_retried_ = true;
-        const bool is_replica = reason == errc::read_only || reason == errc::master_down;
-        if (is_replica || reason == errc::connection_lost) return step::reconnect;
-        const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
-        return may_have_been_dropped_silently ? step::repeat : step::give_up;
-    }
+    [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept;
 
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return outcome_; }
@@ -56,9 +42,7 @@ public:
 private:
     static constexpr std::chrono::seconds longest_migration{1};
 
-    [[nodiscard]] bool tolerates_doubt(errc reason) const noexcept {
-        return kind_ == operation::repeatable || (kind_ == operation::claim_without_ttl && reason != errc::timeout);
-    }
+    [[nodiscard]] bool tolerates_doubt(errc reason) const noexcept;
 
     operation kind_;
     bool can_reconnect_;
@@ -80,28 +64,11 @@ public:
     }
 
     /// Records a failed attempt, and throws if it ends the wait.
-    void on_failure(const error& failure) {
-        const bool is_in_doubt = failure.in_doubt() || (outage_ && outage_->failure.in_doubt());
-        const auto combined = with_effect(failure, is_in_doubt ? effect::in_doubt : effect::none);
-        const bool stays_broken = !can_reconnect_ && remedy_for(failure.reason()) == remedy::reconnect;
-        const bool may_wait_for_itself = is_in_doubt && !has_ttl_;
-        if (!was_busy_ || !failure.temporary() || stays_broken || may_wait_for_itself) throw error{combined};
-
-        if (outage_) outage_->failure = combined;
-        else outage_ = outage{combined, {milliseconds{10}, milliseconds{1'000}}};
-    }
+    void on_failure(const error& failure);
 
     /// Returns the pause before the next attempt, or nothing at the deadline.
     /// @throws error at the deadline if the last attempt has failed, because the lock is not known to be busy.
-    [[nodiscard]] std::optional<clock::duration> next_pause(clock::duration waited, milliseconds time_left) {
-        if (time_left <= milliseconds::zero()) {
-            if (outage_) throw error{outage_->failure};
-            return std::nullopt;
-        }
-        auto pause = polling_.pause_after(waited);
-        if (outage_) pause = (std::max)(pause, outage_->retries.next_pause());
-        return std::min<clock::duration>(pause, (std::min)(time_left, longest_duration));
-    }
+    [[nodiscard]] std::optional<clock::duration> next_pause(clock::duration waited, milliseconds time_left);
 
 private:
     struct outage {
@@ -119,3 +86,7 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/recovery/recovery_policy.ipp>
+#endif

@@ -25,51 +25,22 @@ public:
     static constexpr std::size_t max_size = 1'000;
 
     /// Adds a release, unless the list is full.
-    void add(entry release, std::chrono::nanoseconds now) {
-        const std::lock_guard lock{mutex_};
-        entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
-        if (entries_.empty()) last_failure_.reset();
-        if (entries_.size() < max_size) entries_.push_back(std::make_shared<const entry>(std::move(release)));
-    }
+    void add(entry release, std::chrono::nanoseconds now);
 
     /// Returns the next release to send, or null if none is due. The entry moves to the end of the list, so that
     /// threads share the work, and so that one which keeps failing does not block the others.
-    [[nodiscard]] std::shared_ptr<const entry> next(std::chrono::nanoseconds now) {
-        const std::lock_guard lock{mutex_};
-        while (!entries_.empty() && entries_.front()->expiry <= now)
-            entries_.pop_front();
-        if (entries_.empty() || now < paused_until_) return nullptr;
-        entries_.splice(entries_.end(), entries_, entries_.begin());
-        return entries_.back();
-    }
+    [[nodiscard]] std::shared_ptr<const entry> next(std::chrono::nanoseconds now);
 
-    void remove(const std::shared_ptr<const entry>& finished) {
-        const std::lock_guard lock{mutex_};
-        entries_.remove(finished);
-        ++finished_count_;
-        last_failure_.reset();
-    }
+    void remove(const std::shared_ptr<const entry>& finished);
 
     /// Records a release that has failed although Redis had just answered another request. If that keeps happening, one
     /// shard of a Cluster is down, so the releases pause in order not to slow down the locks on the others.
-    void on_failure(std::chrono::nanoseconds sent, std::chrono::nanoseconds now) {
-        const bool is_cheap = now - sent < std::chrono::milliseconds{100};
-        if (is_cheap) return;
-        const std::lock_guard lock{mutex_};
-        if (last_failure_ && sent >= *last_failure_) paused_until_ = now + 10 * (now - sent);
-        last_failure_ = now;
-    }
+    void on_failure(std::chrono::nanoseconds sent, std::chrono::nanoseconds now);
 
-    [[nodiscard]] bool empty() const {
-        const std::lock_guard lock{mutex_};
-        return entries_.empty();
-    }
+    [[nodiscard]] bool empty() const;
 
     /// Returns a number that changes with each call of remove().
-    [[nodiscard]] std::size_t finished_count() const {
-        const std::lock_guard lock{mutex_};
-        return finished_count_;
-    }
+    [[nodiscard]] std::size_t finished_count() const;
 
 private:
     mutable std::mutex mutex_;
@@ -82,3 +53,7 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/recovery/unconfirmed_releases.ipp>
+#endif

@@ -40,8 +40,7 @@ public:
         };
     }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands,
-                                const hiredis::undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
         for (;;) {
             request use{state_.get()};
             const bool is_reused = lend(use);

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include <tranca/detail/protocol/error_reply.hpp>
+#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/system/blocking_socket.hpp>
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/reply.hpp>
@@ -23,9 +23,6 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
-
-/// Returns the command that takes back a request, for a server that may still run it after its timeout. May be empty.
-using undo_command = std::function<arguments()>;
 
 /// The ways of writing to a context.
 enum class write_path {

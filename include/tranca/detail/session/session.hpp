@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include <tranca/detail/session/round_trip.hpp>
-#include <tranca/detail/system/process_identity.hpp>
+#include <tranca/detail/protocol/commands.hpp>
+#include <tranca/reply.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -20,36 +20,14 @@ enum class store_kind { lock, permits, atomic_permits };
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {
 public:
-    session() {
-        require_matching_hiredis();
-        // A child would hang on these static variables if it were forked while another thread initializes them.
-        static_cast<void>(os::process_label());
-        static_cast<void>(error_category());
-    }
+    session();
     virtual ~session() = default;
 
     /// Returns one reply per command, including error replies.
-    virtual std::vector<reply> pipeline(const std::vector<command_words>& commands,
-                                        const hiredis::undo_command& undo = {}) = 0;
+    virtual std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo = {}) = 0;
 
     /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
-    virtual reply transaction(std::vector<command_words> commands, const hiredis::undo_command& undo = {}) {
-        commands.insert(commands.begin(), command_words{"MULTI"});
-        commands.push_back(command_words{"EXEC"});
-        const auto replies = pipeline(commands, undo);
-        for (const auto& each : replies)
-            if (each.is_error()) throw application_error(each.text(), has_partly_run(replies));
-
-        const auto& results = replies.back();
-        if (results.is_nil()) throw error(errc::try_again, "a key that this context was watching has changed");
-        for (std::size_t i = 0; i < results.size(); ++i) {
-            if (!results[i].is_error()) continue;
-            const auto cause = error_from_reply(results[i].text(), has_script(commands));
-            const auto failure = for_application(cause, {});  // No proxy has caused it.
-            throw with_effect(failure, effect::in_doubt);
-        }
-        return results;
-    }
+    virtual reply transaction(std::vector<command_words> commands, const undo_command& undo = {});
 
     /// Gets rid of the connections that are as old as one that has just failed, unless that happens by itself.
     virtual void discard_stale_connections() {}
@@ -67,20 +45,10 @@ public:
     [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 
     /// Runs one of the library's commands, and throws for an error reply.
-    reply command(const command_words& words, const hiredis::undo_command& undo = {}) {
-        auto result = pipeline({words}, undo).front();
-        if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
-        return result;
-    }
+    reply command(const command_words& words, const undo_command& undo = {});
 
     /// Runs one of the application's commands, whose error replies are less predictable.
-    reply application_command(const command_words& words) {
-        auto result = pipeline({words}).front();
-        if (!result.is_error()) return result;
-        if (runs_a_script(words.front()) && imitates_server_error(result.text())) throw script_error(result.text());
-        const bool may_have_run = may_resend() || has_script_started(words.front(), result.text());
-        throw application_error(result.text(), may_have_run);
-    }
+    reply application_command(const command_words& words);
 
     /// Returns the flag that records whether the ACL user is known to be able to release this kind of lock.
     [[nodiscard]] std::atomic<bool>& may_release(store_kind kind) {
@@ -88,10 +56,7 @@ public:
     }
 
 private:
-    [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run) {
-        const auto failure = for_application(hiredis::to_error(error_reply), error_reply);
-        return may_have_run ? with_effect(failure, effect::in_doubt) : failure;
-    }
+    [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run);
 
     std::array<std::atomic<bool>, 3> may_release_{};
 };
@@ -99,3 +64,7 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/session/session.ipp>
+#endif

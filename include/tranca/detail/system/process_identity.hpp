@@ -1,10 +1,5 @@
 #pragma once
 
-#ifndef _WIN32
-#include <pthread.h>
-#endif
-
-#include <algorithm>
 #include <string>
 
 #include <tranca/detail/system/host.hpp>
@@ -14,33 +9,18 @@ inline namespace TRANCA_ABI {
 namespace detail::os {
 
 /// Returns process_id() without a system call, because the basic tier checks for fork() five times per lock.
-[[nodiscard]] inline int cached_process_id() noexcept {
-#ifdef _WIN32
-    return process_id();
-#else
-    static int cached = process_id();
-    static const bool is_updated_by_fork = ::pthread_atfork(nullptr, nullptr, [] { cached = process_id(); }) == 0;
-    return is_updated_by_fork ? cached : process_id();
-#endif
-}
+[[nodiscard]] int cached_process_id() noexcept;
 
 /// Returns the host name without the characters that separate the parts of an owner token in either tier.
-[[nodiscard]] inline std::string host_label() {
-    const auto is_unusual = [](char c) {
-        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-        return !is_letter && (c < '0' || c > '9') && c != '.' && c != '-';
-    };
-    auto name = host_name();
-    std::replace_if(name.begin(), name.end(), is_unusual, '_');
-    return name;
-}
+[[nodiscard]] std::string host_label();
 
 /// Returns "<host>:<pid>", which identifies a holder in both tiers.
-[[nodiscard]] inline std::string process_label() {
-    static const auto* const host = new std::string{host_label()};  // Leaked, because destructors may lock at exit.
-    return *host + ':' + std::to_string(cached_process_id());
-}
+[[nodiscard]] std::string process_label();
 
 }  // namespace detail::os
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/system/process_identity.ipp>
+#endif

@@ -7,3 +7,12 @@
 #else
 #define TRANCA_API
 #endif
+
+// TRANCA_INLINE marks the definitions in the .ipp files of the core. Each header includes its .ipp file, unless
+// TRANCA_COMPILED_LIB says that the program links src/tranca.cpp instead.
+
+#ifdef TRANCA_COMPILED_LIB
+#define TRANCA_INLINE
+#else
+#define TRANCA_INLINE inline
+#endif

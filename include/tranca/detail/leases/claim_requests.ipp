@@ -1,0 +1,22 @@
+#pragma once
+
+#include <tranca/detail/leases/claim_requests.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE claim_requests::claim_requests(const holder_store& store, const std::string& owner)
+    : store_(store), owner_(owner), undo_([this] { return store_.release_command(owner_); }) {}
+
+TRANCA_INLINE reply claim_requests::command(const command_words& words) {
+    return answered(store_.redis.command(words, undo_));
+}
+
+TRANCA_INLINE reply claim_requests::transaction(std::vector<command_words> commands) {
+    return answered(store_.redis.transaction(std::move(commands), undo_));
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <tranca/detail/leases/lock_store.hpp>
+
+#include <tranca/detail/protocol/check_and_delete.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE lock_store::lock_store(connection& server, std::string_view name, const naive_lock_options& options)
+    : holder_store(server, options.prefix, name, std::nullopt) {}
+
+TRANCA_INLINE lock_store::lock_store(connection& server, std::string_view name, const lock_options& options)
+    : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
+      ttl_ms_(std::to_string(options.ttl.count())) {}
+
+TRANCA_INLINE arguments lock_store::release_command(const std::string& owner) const {
+    return {"EVAL", check_and_delete, "1", key, owner};
+}
+
+TRANCA_INLINE arguments lock_store::extend_command(const std::string& owner) const {
+    constexpr std::string_view check_and_expire = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if not owner then return 0 end
+if owner ~= ARGV[1] then return -1 end
+if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
+return 1
+)lua";
+    return {"EVAL", check_and_expire, "1", key, owner, ttl_ms_};
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <tranca/detail/protocol/commands.hpp>
+
+#include <tranca/detail/util/strings.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE command_words words_of(const arguments& command) { return {command.begin(), command.end()}; }
+
+TRANCA_INLINE std::vector<command_words> words_of(const command_list& commands) {
+    std::vector<command_words> result;
+    for (const auto& each : commands)
+        result.push_back(words_of(each));
+    return result;
+}
+
+TRANCA_INLINE bool changes_state(const command_words& command) {
+    if (is_one_of(command.front(), {"CLIENT"}) && command.size() > 1)
+        return is_one_of(command[1],
+                         {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH", "CAPA"});
+    if (is_one_of(command.front(), {"SCRIPT"}) && command.size() > 1) return is_one_of(command[1], {"DEBUG"});
+    return is_one_of(
+        command.front(),
+        {"SELECT",     "AUTH",        "HELLO",        "RESET",        "MULTI",  "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
+         "SSUBSCRIBE", "MONITOR",     "READONLY",     "READWRITE",    "ASKING", "QUIT",  "EXEC",      "DISCARD",
+         "UNWATCH",    "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC",   "PSYNC", "REPLCONF"});
+}
+
+TRANCA_INLINE bool runs_a_script(std::string_view name) noexcept {
+    return is_one_of(name, {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO"});
+}
+
+TRANCA_INLINE bool has_script(const std::vector<command_words>& commands) noexcept {
+    for (const auto& each : commands)
+        if (runs_a_script(each.front())) return true;
+    return false;
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

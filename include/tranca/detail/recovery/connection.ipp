@@ -1,0 +1,61 @@
+#pragma once
+
+#include <tranca/connection.hpp>
+
+#include <tranca/detail/session/owned_pool.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+
+namespace detail {
+
+inline void require_stateless(const command_words& words) {
+    if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
+    if (!changes_state(words)) return;
+    throw error(errc::invalid_argument,
+                std::string{words.front()} +
+                    " is not supported, because the next request may use another context; use transaction(), "
+                    "connection_options, a context factory or a context of your own");
+}
+
+inline std::vector<command_words> stateless_words_of(const command_list& commands) {
+    auto words = words_of(commands);
+    for (const auto& each : words)
+        require_stateless(each);
+    return words;
+}
+
+}  // namespace detail
+
+TRANCA_INLINE connection::connection(const connection_options& options)
+    : session_(std::make_shared<detail::owned_pool>(options)) {}
+
+TRANCA_INLINE connection::connection(context_factory factory, int max_connections)
+    : session_(std::make_shared<detail::owned_pool>(std::move(factory), max_connections)) {}
+
+TRANCA_INLINE connection::connection(const adapter& client) : session_(client.session_) {}
+
+TRANCA_INLINE connection::~connection() = default;
+
+TRANCA_INLINE void connection::connect() { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
+
+TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) {
+    const auto words = detail::words_of(name_and_arguments);
+    detail::require_stateless(words);
+    // A script may return TRYAGAIN itself, after it has written.
+    if (detail::runs_a_script(words.front())) return session_->application_command(words);
+    return run([&] { return session_->application_command(words); });
+}
+
+TRANCA_INLINE reply connection::transaction(const command_list& commands) {
+    const auto words = detail::stateless_words_of(commands);
+    return run([&] { return session_->transaction(words); });
+}
+
+TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& commands) {
+    const auto words = detail::stateless_words_of(commands);
+    return run([&] { return session_->pipeline(words); });
+}
+
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <tranca/detail/session/session.hpp>
+
+#include <tranca/detail/session/round_trip.hpp>
+#include <tranca/detail/system/process_identity.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE session::session() {
+    require_matching_hiredis();
+    // A child would hang on these static variables if it were forked while another thread initializes them.
+    static_cast<void>(os::process_label());
+    static_cast<void>(error_category());
+}
+
+TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, const undo_command& undo) {
+    commands.insert(commands.begin(), command_words{"MULTI"});
+    commands.push_back(command_words{"EXEC"});
+    const auto replies = pipeline(commands, undo);
+    for (const auto& each : replies)
+        if (each.is_error()) throw application_error(each.text(), has_partly_run(replies));
+
+    const auto& results = replies.back();
+    if (results.is_nil()) throw error(errc::try_again, "a key that this context was watching has changed");
+    for (std::size_t i = 0; i < results.size(); ++i) {
+        if (!results[i].is_error()) continue;
+        const auto cause = error_from_reply(results[i].text(), has_script(commands));
+        const auto failure = for_application(cause, {});  // No proxy has caused it.
+        throw with_effect(failure, effect::in_doubt);
+    }
+    return results;
+}
+
+TRANCA_INLINE reply session::command(const command_words& words, const undo_command& undo) {
+    auto result = pipeline({words}, undo).front();
+    if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
+    return result;
+}
+
+TRANCA_INLINE reply session::application_command(const command_words& words) {
+    auto result = pipeline({words}).front();
+    if (!result.is_error()) return result;
+    if (runs_a_script(words.front()) && imitates_server_error(result.text())) throw script_error(result.text());
+    const bool may_have_run = may_resend() || has_script_started(words.front(), result.text());
+    throw application_error(result.text(), may_have_run);
+}
+
+TRANCA_INLINE error session::application_error(const std::string& error_reply, bool may_have_run) {
+    const auto failure = for_application(hiredis::to_error(error_reply), error_reply);
+    return may_have_run ? with_effect(failure, effect::in_doubt) : failure;
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <tranca/detail/system/host.hpp>
+
+#ifdef _WIN32
+#include <winsock2.h>  // This includes <windows.h>, and must come first.
+
+#include <bcrypt.h>
+#ifdef _MSC_VER  // Programs that are built without CMake get no link flags.
+#pragma comment(lib, "bcrypt")
+#pragma comment(lib, "ws2_32")
+#endif
+#else
+#include <sys/types.h>
+
+#include <sys/random.h>
+#include <unistd.h>
+#endif
+
+#include <array>
+#include <cerrno>
+#include <ctime>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail::os {
+
+TRANCA_INLINE std::chrono::nanoseconds time_with_suspensions() noexcept {
+#if defined(_WIN32)
+    return std::chrono::steady_clock::now().time_since_epoch();  // The performance counter includes standby.
+#else
+    timespec now{};
+#ifdef __APPLE__
+    ::clock_gettime(CLOCK_MONOTONIC_RAW, &now);
+#else
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+#endif
+    return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
+#endif
+}
+
+TRANCA_INLINE int process_id() noexcept {
+#ifdef _WIN32
+    return static_cast<int>(::GetCurrentProcessId());
+#else
+    return ::getpid();
+#endif
+}
+
+TRANCA_INLINE void start_sockets() noexcept {
+#ifdef _WIN32
+    [[maybe_unused]] static const int result = [] {
+        WSADATA details{};
+        return ::WSAStartup(MAKEWORD(2, 2), &details);
+    }();
+#endif
+}
+
+TRANCA_INLINE std::string host_name() {
+    start_sockets();
+    constexpr int max_size = 255;
+    std::array<char, max_size + 1> name{};
+    const int status = ::gethostname(name.data(), max_size);
+    return status == 0 && name.front() != '\0' ? name.data() : "unknown";
+}
+
+TRANCA_INLINE std::error_code fill_random(unsigned char* bytes, std::size_t size) noexcept {
+#ifdef _WIN32
+    if (::BCryptGenRandom(nullptr, bytes, static_cast<ULONG>(size), BCRYPT_USE_SYSTEM_PREFERRED_RNG) >= 0) return {};
+    return std::make_error_code(std::errc::io_error);
+#else
+    if (::getentropy(bytes, size) == 0) return {};
+    return {errno, std::generic_category()};
+#endif
+}
+
+}  // namespace detail::os
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,27 @@
+// The compiled form of the core. Every source file of the program, and this one, must define TRANCA_COMPILED_LIB, which
+// the CMake target tranca::tranca and the pkg-config file do.
+
+#ifndef TRANCA_COMPILED_LIB
+#error "Define TRANCA_COMPILED_LIB in the whole program, or leave this file out to use tranca as a header-only library."
+#endif
+
+#include <tranca/detail/leases/acquirable.ipp>
+#include <tranca/detail/leases/claim_and_read.ipp>
+#include <tranca/detail/leases/claim_requests.ipp>
+#include <tranca/detail/leases/guard.ipp>
+#include <tranca/detail/leases/guard_renewer.ipp>
+#include <tranca/detail/leases/holder_store.ipp>
+#include <tranca/detail/leases/lock_store.ipp>
+#include <tranca/detail/protocol/arguments.ipp>
+#include <tranca/detail/protocol/commands.ipp>
+#include <tranca/detail/protocol/options.ipp>
+#include <tranca/detail/protocol/reply.ipp>
+#include <tranca/detail/recovery/connection.ipp>
+#include <tranca/detail/recovery/recovery.ipp>
+#include <tranca/detail/recovery/recovery_policy.ipp>
+#include <tranca/detail/recovery/unconfirmed_releases.ipp>
+#include <tranca/detail/session/session.ipp>
+#include <tranca/detail/system/host.ipp>
+#include <tranca/detail/system/process_identity.ipp>
+#include <tranca/detail/util/durations.ipp>
+#include <tranca/detail/util/error.ipp>
