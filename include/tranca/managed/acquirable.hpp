@@ -11,9 +11,9 @@
 #include <utility>
 
 #include <tranca/error.hpp>
-#include <tranca/managed/command.hpp>
 #include <tranca/managed/guard.hpp>
 #include <tranca/managed/inspect.hpp>
+#include <tranca/managed/key.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed {

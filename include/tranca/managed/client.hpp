@@ -14,9 +14,9 @@
 #include <string_view>
 
 #include <tranca/error.hpp>
-#include <tranca/managed/command.hpp>
 #include <tranca/managed/endpoint.hpp>
 #include <tranca/managed/events.hpp>
+#include <tranca/managed/key.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed {

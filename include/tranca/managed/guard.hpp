@@ -15,7 +15,7 @@
 #include <string_view>
 #include <utility>
 
-#include <tranca/managed/command.hpp>
+#include <tranca/managed/key.hpp>
 #include <tranca/managed/options.hpp>
 #include <tranca/release_result.hpp>
 

@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include <tranca/managed/command.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/topology/slot_map.hpp>
+#include <tranca/managed/key.hpp>
 
 #include "fuzz.hpp"
 

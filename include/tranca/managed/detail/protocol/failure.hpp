@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/error.hpp>
-#include <tranca/managed/command.hpp>
+#include <tranca/managed/key.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {

@@ -7,9 +7,9 @@
 #include <tranca/detail/util/parsing.hpp>
 #include <tranca/detail/util/strings.hpp>
 #include <tranca/error.hpp>
-#include <tranca/managed/command.hpp>
 #include <tranca/managed/detail/util/exceptions.hpp>
 #include <tranca/managed/endpoint.hpp>
+#include <tranca/managed/key.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include <tranca/managed/command.hpp>
+#include <tranca/managed/key.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include <tranca/managed/command.hpp>
+#include <tranca/managed/key.hpp>
 
 struct redisReader;
 

@@ -12,8 +12,8 @@
 #include <map>
 #include <mutex>
 
-#include <tranca/managed/command.hpp>
 #include <tranca/managed/detail/runtime/wait_context.hpp>
+#include <tranca/managed/key.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
