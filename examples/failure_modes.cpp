@@ -217,8 +217,8 @@ int main() try {
     show("px_lock", pause_before_writing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
     show("tranca::managed::mutex",
-         pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.lease = {.ttl = short_ttl}}},
-                              tranca::managed::mutex{redis, "demo", {.lease = {.ttl = long_ttl}}}));
+         pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.ttl = short_ttl}},
+                              tranca::managed::mutex{redis, "demo", {.ttl = long_ttl}}));
 
     std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", slow_clock<clock_semaphore>(basic));
@@ -244,7 +244,7 @@ int main() try {
     std::cout << "7. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{basic, "demo", 1, {ttl}}; };
     const auto numbered = [&](tranca::timespan ttl) {
-        return tranca::managed::semaphore{redis, "demo", 1, {.lease = {.ttl = ttl}, .numbered = true}};
+        return tranca::managed::semaphore{redis, "demo", 1, {.ttl = ttl, .numbered = true}};
     };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
     show("tranca::managed::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));

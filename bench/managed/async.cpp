@@ -67,7 +67,7 @@ private:
 class async_cycles {
 public:
     async_cycles(const tranca::connection_options& server, const std::string& prefix) : redis_(endpoint_of(server)) {
-        const mutex_options options{.lease = {.ttl = std::chrono::seconds{120}}};
+        const mutex_options options{.ttl = std::chrono::seconds{120}};
         for (std::size_t name = 0; name < locks_in_flight; ++name)
             locks_.emplace_back(redis_, prefix + std::to_string(name), options);
     }

@@ -1,7 +1,7 @@
 // Measures handover latency, which is the time from one client's release until a waiting client holds the lock.
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

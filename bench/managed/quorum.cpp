@@ -2,8 +2,8 @@
 
 #include <tranca/managed/quorum_mutex.hpp>
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -57,7 +57,7 @@ lock_factory make_quorum_clients(const client_settings& settings) {
     for (const auto& server : settings.servers)
         masters->emplace_back(endpoint_of(server));
     // The default timeout of 50 ms is too short for a busy machine.
-    const quorum_options options{.lease = {.ttl = settings.lease}, .time_limit = settings.lease / 10};
+    const quorum_options options{.ttl = settings.lease, .time_limit = settings.lease / 10};
     return [=](const std::string& name) {
         return std::make_unique<tranca_lock<acquirable>>(quorum_mutex{*masters, name, options});
     };

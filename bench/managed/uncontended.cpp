@@ -3,8 +3,8 @@
 #include <tranca/managed/multi_mutex.hpp>
 #include <tranca/managed/shared_mutex.hpp>
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -55,15 +55,15 @@ lock_factory make_nesting_client(const client_settings& settings) {
 }
 
 acquirable make_multi_mutex(const client& redis, const std::string& name, const client_settings& settings) {
-    return multi_mutex{redis, {name + "a", name + "b"}, {.lease = {.ttl = settings.lease}}};
+    return multi_mutex{redis, {name + "a", name + "b"}, {.ttl = settings.lease}};
 }
 
 acquirable make_writer(const client& redis, const std::string& name, const client_settings& settings) {
-    return shared_mutex{redis, name, {.lease = {.ttl = settings.lease}}};
+    return shared_mutex{redis, name, {.ttl = settings.lease}};
 }
 
 acquirable make_reader(const client& redis, const std::string& name, const client_settings& settings) {
-    return shared_mutex{redis, name, {.lease = {.ttl = settings.lease}}}.shared();
+    return shared_mutex{redis, name, {.ttl = settings.lease}}.shared();
 }
 
 // These locks have the same baseline, so they share one workload. basic_px_lock already measures px_lock.

@@ -78,13 +78,13 @@ inline library with_tranca(std::string label, const primitive_factory& make_prim
 inline library tranca_mutex(fencing fence = fencing::on) {
     return with_tranca(fence == fencing::on ? "tranca" : "tranca_unfenced",
                        [fence](const client& redis, const std::string& name, const client_settings& settings) {
-                           return mutex{redis, name, {.lease = {.ttl = settings.lease}, .fencing = fence}};
+                           return mutex{redis, name, {.ttl = settings.lease, .fencing = fence}};
                        });
 }
 
 inline library tranca_semaphore() {
     return with_tranca("tranca", [](const client& redis, const std::string& name, const client_settings& settings) {
-        return semaphore{redis, name, settings.limit, {.lease = {.ttl = settings.lease}}};
+        return semaphore{redis, name, settings.limit, {.ttl = settings.lease}};
     });
 }
 

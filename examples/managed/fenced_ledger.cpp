@@ -36,7 +36,7 @@ int main(int argc, char** argv) try {
 
     // Disable renewal to simulate a paused process. By default, the lease is renewed every third of its TTL.
     const tranca::managed::mutex lock_a{
-        client_a, "example:ledger", {.lease = {.ttl = 200ms, .renew_every = 0ms}, .label = "sleeper"}};
+        client_a, "example:ledger", {.ttl = 200ms, .renew_every = 0ms, .label = "sleeper"}};
     const tranca::managed::mutex lock_b{client_b, "example:ledger", {.label = "successor"}};
 
     auto sleeper = lock_a.acquire();

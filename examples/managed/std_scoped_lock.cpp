@@ -34,7 +34,7 @@ int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     // Disable renewal, so that the second sale outlasts its lease. By default, work may take longer than the TTL.
-    const tranca::managed::mutex_options options{.lease = {.ttl = 1s, .renew_every = 0ms}};
+    const tranca::managed::mutex_options options{.ttl = 1s, .renew_every = 0ms};
     tranca::managed::lockable stock{tranca::managed::mutex{redis, "example:stock", options}};
     tranca::managed::lockable checkout{tranca::managed::mutex{redis, "example:checkout", options}};
     redis.command("SET", "example:stock", 2);

@@ -31,7 +31,7 @@ int main(int argc, char** argv) try {
     const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     const tranca::managed::counters metrics;
     tranca::managed::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379", {.on_event = metrics}};
-    const tranca::managed::mutex report{redis, "example:report", {.lease = {.ttl = 1s}}};
+    const tranca::managed::mutex report{redis, "example:report", {.ttl = 1s}};
 
     {
         const auto held = report.acquire();

@@ -32,22 +32,6 @@ using namespace std::chrono_literals;
 // The guardian kills the command this long before the key can expire.
 milliseconds kill_margin(const job_options& options) { return options.ttl / 10; }
 
-lease_options lease_of(const job_options& options) {
-    managed::detail::require_positive(options.ttl,
-                                      "ttl");  // This and the limit on the grace period prevent an overflow.
-    lease_options lease{.ttl = options.ttl};
-    // The margin must cover one kill_margin to detect the loss, the grace period, and another kill_margin for SIGKILL
-    // to take effect before the key expires.
-    lease.margin = std::min(options.grace, options.ttl) + 2 * kill_margin(options);
-    if (*lease.margin > options.ttl * 3 / 4)
-        throw error(errc::invalid_argument,
-                    "--grace must be at most 55% of --ttl, so that the command can be killed before the lock expires");
-    // An outage may begin just before a renewal, and must end within the other three quarters. With the default grace
-    // period, those are at least 47% of the TTL, which covers the documented 40% and a retry.
-    lease.renew_every = (options.ttl - *lease.margin) / 4;
-    return lease;
-}
-
 std::string prefix_of(const job_options& options) {
     if (!options.prefix.empty()) return options.prefix;
     return options.limit > 0 ? semaphore_options{}.prefix : mutex_options{}.prefix;
@@ -55,20 +39,36 @@ std::string prefix_of(const job_options& options) {
 
 std::string key_of(const job_options& options) { return prefix_of(options) + options.name; }
 
+// Returns the options of a mutex, semaphore or shared_mutex with the fields that all of them have.
+template <class LockOptions>
+LockOptions lock_options_of(const job_options& options) {
+    // This and the limit on the grace period prevent an overflow.
+    managed::detail::require_positive(options.ttl, "ttl");
+    LockOptions result{.ttl = options.ttl, .prefix = prefix_of(options), .label = options.label};
+    // The margin must cover one kill_margin to detect the loss, the grace period, and another kill_margin for SIGKILL
+    // to take effect before the key expires.
+    result.margin = std::min(options.grace, options.ttl) + 2 * kill_margin(options);
+    if (*result.margin > options.ttl * 3 / 4)
+        throw error(errc::invalid_argument,
+                    "--grace must be at most 55% of --ttl, so that the command can be killed before the lock expires");
+    // An outage may begin just before a renewal, and must end within the other three quarters. With the default grace
+    // period, those are at least 47% of the TTL, which covers the documented 40% and a retry.
+    result.renew_every = (options.ttl - *result.margin) / 4;
+    return result;
+}
+
 acquirable lock_of(const client& redis, const job_options& options) {
-    const auto prefix = prefix_of(options);
-    const auto lease = lease_of(options);
-    if (options.limit > 0)
-        return semaphore{redis,
-                         options.name,
-                         options.limit,
-                         {.prefix = prefix, .lease = lease, .numbered = true, .label = options.label}};
-    if (!options.is_reader && !options.is_writer) {
-        const auto fencing_mode = options.disables_fencing ? fencing::off : fencing::on;
-        return mutex{
-            redis, options.name, {.prefix = prefix, .lease = lease, .fencing = fencing_mode, .label = options.label}};
+    if (options.limit > 0) {
+        auto settings = lock_options_of<semaphore_options>(options);
+        settings.numbered = true;
+        return semaphore{redis, options.name, options.limit, settings};
     }
-    const shared_mutex lock{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
+    if (!options.is_reader && !options.is_writer) {
+        auto settings = lock_options_of<mutex_options>(options);
+        settings.fencing = options.disables_fencing ? fencing::off : fencing::on;
+        return mutex{redis, options.name, settings};
+    }
+    const shared_mutex lock{redis, options.name, lock_options_of<shared_options>(options)};
     return options.is_reader ? acquirable{lock.shared()} : acquirable{lock};
 }
 

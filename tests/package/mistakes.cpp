@@ -7,7 +7,7 @@
 void work(const tranca::managed::client& redis, const tranca::managed::mutex& lock) {
     if (lock.try_acquire()) return;
     const std::lock_guard held{lock};
-    const tranca::managed::mutex other{redis, "other", {.lease = {.ttl = 10}}};
+    const tranca::managed::mutex other{redis, "other", {.ttl = 10}};
     const tranca::managed::mutex orphan{tranca::managed::client{"redis://localhost"}, "orphan"};
 }
 

@@ -30,7 +30,7 @@ using steady = std::chrono::steady_clock;
 constexpr auto generous_timeout = 20s;
 
 // With this TTL a waiter retries only after 3 s, and nothing expires during a scenario.
-constexpr tranca::managed::lease_options long_lease{.ttl = 60s};
+constexpr auto long_ttl = 60s;
 
 std::string url;
 
@@ -72,7 +72,7 @@ bool is_readable(int descriptor, std::chrono::milliseconds limit) {
 }
 
 std::future<guard> wait_in_thread(const client& redis, std::stop_token stop = {}) {
-    return std::async(std::launch::async, [lock = mutex{redis, "thing", {.lease = long_lease}}, stop] {
+    return std::async(std::launch::async, [lock = mutex{redis, "thing", {long_ttl}}, stop] {
         return lock.try_acquire_for(generous_timeout, stop);
     });
 }
@@ -80,7 +80,7 @@ std::future<guard> wait_in_thread(const client& redis, std::stop_token stop = {}
 // Two processes run this scenario until the lock has passed between them 100 times.
 void exclusion() {
     client redis{url};
-    const mutex lock{redis, "thing", {.lease = long_lease}};
+    const mutex lock{redis, "thing", {long_ttl}};
     const auto own_number = std::to_string(redis.command("INCR", "processes").integer());
     const auto deadline = steady::now() + 2 * generous_timeout;
     for (std::int64_t changes = 0; changes < 100;) {
@@ -98,7 +98,7 @@ void exclusion() {
 
 void notification() {
     client redis{url}, other{url};
-    guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    guard held = mutex{redis, "thing", {long_ttl}}.acquire();
     auto waiter = wait_in_thread(other);
     REQUIRE(eventually([&] { return has_subscribed_waiter(redis); }));
     REQUIRE(waiter.wait_for(0ms) == std::future_status::timeout);
@@ -110,7 +110,7 @@ void notification() {
 
 void deadline() {
     client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
     const auto start = steady::now();
     REQUIRE(!is_held(mutex(other, "thing").try_acquire_for(300ms)));
     REQUIRE(steady::now() - start >= 300ms && steady::now() - start < 2'500ms);
@@ -118,7 +118,7 @@ void deadline() {
 
 void renewal() {
     client redis{url};
-    guard held = mutex{redis, "thing", {.lease = {.ttl = 1'500ms}}}.acquire();
+    guard held = mutex{redis, "thing", {.ttl = 1'500ms}}.acquire();
     const auto first_end = held.safe_until();
     REQUIRE(eventually([&] { return !held || steady::now() > first_end + 1s; }));
     REQUIRE(held && is_taken(redis));
@@ -127,12 +127,12 @@ void renewal() {
 
 void loss() {
     client redis{url};
-    const guard deleted = mutex{redis, "thing", {.lease = {.ttl = 60s, .renew_every = 100ms}}}.acquire();
+    const guard deleted = mutex{redis, "thing", {.ttl = 60s, .renew_every = 100ms}}.acquire();
     redis.command("DEL", "lock:thing");
     REQUIRE(eventually([&] { return deleted.lost().stop_requested(); }) && !deleted);
 
     // The holder must learn that its lease is lost before the key expires on the server.
-    const guard expiring = mutex{redis, "thing", {.lease = {.ttl = 3s, .renew_every = 0s, .margin = 2s}}}.acquire();
+    const guard expiring = mutex{redis, "thing", {.ttl = 3s, .margin = 2s, .renew_every = 0s}}.acquire();
     REQUIRE(eventually([&] { return expiring.lost().stop_requested(); }) && !expiring);
     REQUIRE(is_taken(redis));
 }
@@ -140,7 +140,7 @@ void loss() {
 // The `scenarios` script restarts the server without its data.
 void restart() {
     client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {.lease = {.ttl = 60s, .renew_every = 100ms}}}.acquire();
+    const guard held = mutex{redis, "thing", {.ttl = 60s, .renew_every = 100ms}}.acquire();
     auto waiter = wait_in_thread(other);
     REQUIRE(eventually([&] { return has_waiter(redis); }));
     try {
@@ -156,7 +156,7 @@ void restart() {
 
 void stop_token() {
     client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
     std::stop_source stop;
     auto waiter = wait_in_thread(other, stop.get_token());
     REQUIRE(eventually([&] { return has_waiter(redis); }));
@@ -182,7 +182,7 @@ void threads() {
 
 void async() {
     client redis{url}, other{url};
-    guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    guard held = mutex{redis, "thing", {long_ttl}}.acquire();
     tranca::managed::async::event_queue events;
     tranca::managed::async::guard granted;
     tranca::managed::async::acquire(
@@ -219,7 +219,7 @@ void basic_tier() {
 // After the next two scenarios, the script checks that the process exited cleanly and released the lock.
 void hold_until_exit() {
     static client redis{url};
-    static const guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    static const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
     REQUIRE(is_taken(redis));
 }
 

@@ -30,8 +30,12 @@ struct term {
 
 /// Configures an elector.
 struct elector_options {
+    timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
+    std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
+    std::optional<timespan> renew_every{};  ///< The interval between renewals.
+    timespan max_hold{milliseconds{0}};     ///< The hold time after which renewal stops.
+
     std::string prefix = "lock:";          ///< The prefix that is prepended to the name to form the Redis key.
-    lease_options lease{};                 ///< The TTL and the renewal schedule.
     tranca::managed::replicas replicas{};  ///< The replica acknowledgments that a new leader waits for.
 };
 
@@ -69,21 +73,13 @@ public:
     /// @param name The name of the election, which is also the name of its mutex.
     /// @param address The string that this process announces as leader, in one line of at most 200 bytes. If it is
     ///     empty, "hostname:pid" is used.
-    /// @param lease The TTL and the renewal schedule.
+    /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, address or option.
-    elector(const client& redis, std::string_view name, const std::string& address, const lease_options& lease = {});
+    elector(const client& redis, std::string_view name, const std::string& address,
+            const elector_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    elector(const client&&, std::string_view, const std::string&, const lease_options& = {}) = delete;
-
-    /// Creates a handle as the other constructor does, but with all options, as in `{.prefix = "app:"}`.
-    template <class = void>  // The other overload takes precedence for empty braces.
-    elector(const client& redis, std::string_view name, const std::string& address, const elector_options& options)
-        : elector(options, redis, name, address) {}
-
-    /// Deleted because a temporary client would be destroyed before this object could use it.
-    template <class = void>
-    elector(const client&&, std::string_view, const std::string&, const elector_options&) = delete;
+    elector(const client&&, std::string_view, const std::string&, const elector_options& = {}) = delete;
 
     /// Waits until this process becomes the leader, and then calls `lead` on the calling thread.
     ///
@@ -119,8 +115,6 @@ public:
     void watch(const std::stop_token& stop, const std::function<void(const std::optional<term>& now)>& changed) const;
 
 private:
-    elector(const elector_options& options, const client& redis, std::string_view name, const std::string& address);
-
     mutex lock_;
     std::string address_;
     std::string announcements_;  // The key of the stream in which leaders announce themselves.

@@ -1,10 +1,11 @@
 #pragma once
 
 /// @file
-/// The options of the client tier's locks and semaphores, which their constructors validate.
+/// The options of the managed locks, which their constructors validate. Each kind begins with the TTL, so `{5s}` sets
+/// only that.
 ///
 /// @code
-/// const tranca::managed::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
+/// const tranca::managed::mutex invoices{redis, "invoices", {.ttl = 5s, .label = "billing"}};
 /// @endcode
 
 #include <tranca/managed/detail/config.hpp>
@@ -22,24 +23,6 @@
 #include <tranca/time.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed {
-
-/// Configures the duration and renewal of a lease.
-struct lease_options {
-    /// The time for which Redis keeps the lock without a renewal, and thus for which a crashed holder blocks others.
-    timespan ttl{milliseconds{10'000}};
-
-    /// The interval between renewals, which must be less than `ttl - margin`. Zero disables renewal.
-    ///
-    /// The default is `ttl / 3`, or `(ttl - margin) / 2` if that would be too late. So that renewals can be batched,
-    /// one may be sent early by less than a quarter of the interval and less than 250 ms.
-    std::optional<timespan> renew_every{};
-
-    /// The safety margin by which the lease counts as lost before Redis can expire the key. The default is `ttl / 10`.
-    std::optional<timespan> margin{};
-
-    /// The hold time after which background renewal stops, so that a hung holder loses the lock. Zero means no limit.
-    timespan max_hold{milliseconds{0}};
-};
 
 /// Makes an acquire wait until replicas have acknowledged the grant, so that a failover is less likely to lose it.
 ///
@@ -77,7 +60,7 @@ struct replicas {
     /// wait. This field has no effect unless `count` or `on_disk` is set.
     ///
     /// To keep their connection open, renewals are at most half of client_options::max_idle_time or one second apart,
-    /// whichever is longer, even with a larger lease_options::renew_every.
+    /// whichever is longer, even with a larger mutex_options::renew_every.
     bool renewals = false;
 };
 
@@ -107,11 +90,23 @@ enum class fairness {
 
 /// Configures a mutex or recursive_mutex.
 struct mutex_options {
+    /// The time for which Redis keeps the lock without a renewal, and thus for which a crashed holder blocks others.
+    timespan ttl{milliseconds{10'000}};
+
+    /// The safety margin by which the lease counts as lost before Redis can expire the key. The default is `ttl / 10`.
+    std::optional<timespan> margin{};
+
+    /// The interval between renewals, which must be less than `ttl - margin`. Zero disables renewal.
+    ///
+    /// The default is `ttl / 3`, or `(ttl - margin) / 2` if that would be too late. So that renewals can be batched,
+    /// one may be sent early by less than a quarter of the interval and less than 250 ms.
+    std::optional<timespan> renew_every{};
+
+    /// The hold time after which background renewal stops, so that a hung holder loses the lock. Zero means no limit.
+    timespan max_hold{milliseconds{0}};
+
     /// The prefix that is prepended to the name to form the Redis key.
     std::string prefix = "lock:";
-
-    /// The TTL and the renewal schedule.
-    lease_options lease{};
 
     /// Whether each acquisition is issued a fencing token.
     tranca::managed::fencing fencing = tranca::managed::fencing::on;
@@ -128,11 +123,13 @@ struct mutex_options {
 
 /// Configures a semaphore.
 struct semaphore_options {
+    timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
+    std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
+    std::optional<timespan> renew_every{};  ///< The interval between renewals.
+    timespan max_hold{milliseconds{0}};     ///< The hold time after which renewal stops.
+
     /// The prefix that is prepended to the name to form the Redis key.
     std::string prefix = "semaphore:";
-
-    /// The TTL and the renewal schedule.
-    lease_options lease{};
 
     /// Gives each permit a number below the limit that no other holder has, and each grant a fencing token. This adds
     /// load on the server and costs a waiter another round trip.
@@ -147,11 +144,13 @@ struct semaphore_options {
 
 /// Configures a shared_mutex.
 struct shared_options {
+    timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
+    std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
+    std::optional<timespan> renew_every{};  ///< The interval between renewals.
+    timespan max_hold{milliseconds{0}};     ///< The hold time after which renewal stops.
+
     /// The prefix that is prepended to the name to form the Redis key.
     std::string prefix = "lock:";
-
-    /// The TTL and the renewal schedule.
-    lease_options lease{};
 
     /// The replica acknowledgments that an acquire waits for.
     tranca::managed::replicas replicas{};
@@ -162,11 +161,13 @@ struct shared_options {
 
 /// Configures a multi_mutex.
 struct multi_options {
+    timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
+    std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
+    std::optional<timespan> renew_every{};  ///< The interval between renewals.
+    timespan max_hold{milliseconds{0}};     ///< The hold time after which renewal stops.
+
     /// The prefix that is prepended to each name to form its Redis key.
     std::string prefix = "lock:";
-
-    /// The TTL and the renewal schedule.
-    lease_options lease{};
 
     /// Whether a caller may overtake waiters.
     tranca::managed::fairness fairness = tranca::managed::fairness::bounded;
@@ -180,11 +181,13 @@ struct multi_options {
 
 /// Configures a quorum_mutex.
 struct quorum_options {
+    timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
+    std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
+    std::optional<timespan> renew_every{};  ///< The interval between renewals.
+    timespan max_hold{milliseconds{0}};     ///< The hold time after which renewal stops.
+
     /// The prefix that is prepended to the name to form the Redis key.
     std::string prefix = "lock:";
-
-    /// The TTL and the renewal schedule.
-    lease_options lease{};
 
     /// Whether each acquisition is issued a fencing token.
     tranca::managed::fencing fencing = tranca::managed::fencing::on;

@@ -156,7 +156,7 @@ TEST_F(EventHandler, CanDestroyTheClientDuringAnAsynchronousRelease) {
                       redis.reset();
                       ++finished;
                   }});
-    async::guard held{mutex{*redis, "thing", {.lease = {.ttl = 1s, .renew_every = 0s}}}.acquire()};
+    async::guard held{mutex{*redis, "thing", {.ttl = 1s, .renew_every = 0s}}.acquire()};
     std::this_thread::sleep_for(2s);
     held.release([&](const auto&) { ++finished; }, {});
     EXPECT_TRUE(eventually(generous_timeout, [&] { return finished == 2; }));

@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
     // Keeps the process alive for a moment after the client is destroyed.
     std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });
     auto& where = redis(argv[1]);
-    held() = tranca::managed::mutex{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
+    held() = tranca::managed::mutex{where, "thing", {.ttl = std::chrono::minutes{1}}}.acquire();
     if (held().lost().stop_requested()) return 3;  // lost() starts the I/O thread, which must not block the exit.
     const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})

@@ -76,7 +76,7 @@ primitive_under_test through_async(primitive_under_test subject) {
 
 template <fairness Fairness>
 acquirable make_mutex(client_span redis, const lock_settings& settings) {
-    return mutex{redis.front(), settings.name, {.lease = settings.lease(), .fairness = Fairness}};
+    return mutex{redis.front(), settings.name, {LEASE_FIELDS(settings.lease()), .fairness = Fairness}};
 }
 
 // Runs a blocking acquire on a new thread each time.
@@ -109,7 +109,7 @@ private:
 
 // The contract tests act as several owners on one thread, so each acquire needs its own thread to avoid reentering.
 acquirable make_recursive(client_span redis, const lock_settings& settings) {
-    const recursive_mutex lock{redis.front(), settings.name, {.lease = settings.lease()}};
+    const recursive_mutex lock{redis.front(), settings.name, {LEASE_FIELDS(settings.lease())}};
     return wrapped_lock{
         std::make_shared<on_new_threads>(lock, [lock](clock::time_point deadline, std::stop_token stop) {
             return lock.try_acquire_until(deadline, std::move(stop));
@@ -131,28 +131,29 @@ acquirable with_hand_off(const Lock& lock) {
 }
 
 acquirable make_adopted_mutex(client_span redis, const lock_settings& settings) {
-    return with_hand_off(mutex{redis.front(), settings.name, {.lease = settings.lease()}});
+    return with_hand_off(mutex{redis.front(), settings.name, {LEASE_FIELDS(settings.lease())}});
 }
 
 acquirable make_adopted_semaphore(client_span redis, const lock_settings& settings) {
-    const semaphore_options options{.lease = settings.lease(), .numbered = true};
+    const semaphore_options options{LEASE_FIELDS(settings.lease()), .numbered = true};
     return with_hand_off(semaphore{redis.front(), settings.name, settings.limit, options});
 }
 
 template <bool Numbered>
 acquirable make_semaphore(client_span redis, const lock_settings& settings) {
-    return semaphore{redis.front(), settings.name, settings.limit, {.lease = settings.lease(), .numbered = Numbered}};
+    return semaphore{
+        redis.front(), settings.name, settings.limit, {LEASE_FIELDS(settings.lease()), .numbered = Numbered}};
 }
 
 // The default timeout is at most 50 ms, which a busy machine can exceed. tests/managed/timing covers that default.
 acquirable make_quorum(client_span redis, const lock_settings& settings) {
-    quorum_options options{.lease = settings.lease(), .time_limit = redis.front().where().command_timeout};
+    quorum_options options{LEASE_FIELDS(settings.lease()), .time_limit = redis.front().where().command_timeout};
     if (settings.margin) options.drift = 0ms;  // Drift would be added to the margin that the test specifies.
     return quorum_mutex{redis, settings.name, options};
 }
 
 shared_mutex writers(client_span redis, const lock_settings& settings) {
-    return {redis.front(), settings.name, {.lease = settings.lease()}};
+    return {redis.front(), settings.name, {LEASE_FIELDS(settings.lease())}};
 }
 acquirable readers(client_span redis, const lock_settings& settings) { return writers(redis, settings).shared(); }
 
@@ -160,7 +161,7 @@ acquirable readers(client_span redis, const lock_settings& settings) { return wr
 std::string second(const std::string& name) { return name + "~"; }
 
 acquirable make_multi_mutex(client_span redis, const lock_settings& settings) {
-    return multi_mutex{redis.front(), {second(settings.name), settings.name}, {.lease = settings.lease()}};
+    return multi_mutex{redis.front(), {second(settings.name), settings.name}, {LEASE_FIELDS(settings.lease())}};
 }
 
 std::int64_t server_milliseconds(raw_client& raw) {

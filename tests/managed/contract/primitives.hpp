@@ -15,7 +15,7 @@ struct lock_settings {
     std::optional<milliseconds> margin{};
     std::optional<milliseconds> renew_every{};
 
-    [[nodiscard]] lease_options lease() const { return {.ttl = ttl, .renew_every = renew_every, .margin = margin}; }
+    [[nodiscard]] lease_options lease() const { return {.ttl = ttl, .margin = margin, .renew_every = renew_every}; }
 };
 
 /// Returns settings for a lease that expires after one second because it is not renewed.

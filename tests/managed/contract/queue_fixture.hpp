@@ -32,27 +32,27 @@ struct queued_primitive {
     using lease = const lease_options&;
     std::vector<queued_primitive> primitives{
         {"Mutex", "lock:thing", "",
-         [](const client& redis, lease times) { return mutex(redis, "thing", {.lease = times}); }},
+         [](const client& redis, lease times) { return mutex(redis, "thing", {LEASE_FIELDS(times)}); }},
         {"FairMutex", "lock:thing", "",
          [](const client& redis, lease times) {
-             return mutex(redis, "thing", {.lease = times, .fairness = fairness::strict});
+             return mutex(redis, "thing", {LEASE_FIELDS(times), .fairness = fairness::strict});
          }},
         {"Semaphore", "semaphore:thing", "permit-",
-         [](const client& redis, lease times) { return semaphore(redis, "thing", 1, {.lease = times}); }},
+         [](const client& redis, lease times) { return semaphore(redis, "thing", 1, {LEASE_FIELDS(times)}); }},
         {"NumberedSemaphore", "semaphore:thing", "permit-",
          [](const client& redis, lease times) {
-             return semaphore(redis, "thing", 3, {.lease = times, .numbered = true}).weighted(2);
+             return semaphore(redis, "thing", 3, {LEASE_FIELDS(times), .numbered = true}).weighted(2);
          }},
         {"SharedMutex", "lock:thing", "permit-",
-         [](const client& redis, lease times) { return shared_mutex(redis, "thing", {.lease = times}); }},
+         [](const client& redis, lease times) { return shared_mutex(redis, "thing", {LEASE_FIELDS(times)}); }},
         {"MultiMutex", "lock:thing", "",
          [](const client& redis, lease times) {
-             return multi_mutex(redis, {"thing", "thing2"}, {.lease = times});
+             return multi_mutex(redis, {"thing", "thing2"}, {LEASE_FIELDS(times)});
          }},
         // This quorum has a single master. features/quorum_waiting_test.cpp covers waiting with several.
         {"QuorumMutex", "lock:thing", "",
          [](const client& redis, lease times) {
-             return quorum_mutex({redis}, "thing", {.lease = times, .time_limit = 1s});
+             return quorum_mutex({redis}, "thing", {LEASE_FIELDS(times), .time_limit = 1s});
          }},
     };
     // The default run omits primitives whose script is already covered by another.

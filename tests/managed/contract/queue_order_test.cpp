@@ -93,7 +93,7 @@ using FairMutex = redis_fixture;
 // The lease has expired, but the waiter has not detected that yet.
 TEST_F(FairMutex, NewcomerDoesNotOvertakeAfterAnExpiry) {
     const client redis{server.url()};
-    const mutex press{redis, "press", {.lease = {.ttl = 60s}, .fairness = fairness::strict}};
+    const mutex press{redis, "press", {.ttl = 60s, .fairness = fairness::strict}};
     const auto held = press.acquire();
     waiting_client next{server.url(), [](const client& own) { return mutex(own, "press"); }};
     ASSERT_TRUE(wait_until_subscribed(1));

@@ -120,7 +120,7 @@ TEST_F(Asio, PropagatesExceptionsFromTheBody) {
 }
 
 TEST_F(Asio, ALossCancelsTheBodyBeforeTheKeyCanExpire) {
-    const mutex brief{redis, "brief", {.lease = {.ttl = 3s, .margin = 1s}}};
+    const mutex brief{redis, "brief", {.ttl = 3s, .margin = 1s}};
     const stopwatch since_start;
     EXPECT_THROW(run([&]() -> awaitable<void> {
                      co_await async_with(brief, 5s, [&](async::guard&) -> awaitable<void> {
@@ -181,7 +181,7 @@ TEST_F(Asio, ALoopMayBeDestroyedWhileItsCoroutinesWait) {
 
 // Each body runs on its own strand of a multithreaded io_context.
 TEST_F(Asio, LossCancelsEveryBodyOnSeveralThreads) {
-    const mutex_options brief{.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59'300ms}};
+    const mutex_options brief{.ttl = 60s, .margin = 59'300ms, .renew_every = 0ms};
     std::atomic<int> lost = 0;
     constexpr int count = 160, rounds = 3;
     const auto work = [&](int i) -> awaitable<void> {
@@ -219,7 +219,7 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
     const client counted{server.url(), {.on_event = *events}};
     std::atomic<int> started = 0, failed = 0;
     for (int i = 0; i < count; ++i) {
-        const mutex brief{counted, std::to_string(i), {.lease = {.ttl = 1s, .renew_every = 0ms}}};
+        const mutex brief{counted, std::to_string(i), {.ttl = 1s, .renew_every = 0ms}};
         asio::co_spawn(loop, hold(brief, started),
                        [&](const std::exception_ptr& failure) { failed += failure ? 1 : 0; });
     }

@@ -208,7 +208,7 @@ TEST_F(Async, ThrowingCompletionDoesNotDropTheOthers) {
 TEST_F(Async, GuardDestructorDoesNotWaitForAFrozenServer) {
     const client patient{server.url() + "?command_timeout=60s"};
     outcome one;
-    acquire(mutex{patient, "thing", {.lease = {.ttl = 60s}}}, 5s, one);
+    acquire(mutex{patient, "thing", {.ttl = 60s}}, 5s, one);
     ASSERT_TRUE(completes(one));
     {
         const auto freeze = frozen(server);

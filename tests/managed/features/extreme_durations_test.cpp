@@ -12,7 +12,7 @@ using ExtremeDuration = redis_fixture;
 TEST_F(ExtremeDuration, MeansNeverAsAnInterval) {
     const client redis{endpoint{.host = "localhost", .port = server.port(), .check_every = forever},
                        {.max_idle_time = forever}};
-    const auto held = mutex{redis, "thing", {.lease = {.ttl = 1s, .max_hold = forever}}}.acquire();
+    const auto held = mutex{redis, "thing", {.ttl = 1s, .max_hold = forever}}.acquire();
     EXPECT_TRUE(throughout(2s, [&] { return static_cast<bool>(held); }));
 }
 
@@ -20,7 +20,7 @@ TEST_F(ExtremeDuration, IsRejectedAsATtlInsteadOfWrappingAround) {
     const std::chrono::seconds wraps_to_a_minute{(std::int64_t{1} << 61) + 60};
     const client redis{server.url()};
     EXPECT_TRUE(fails_with(errc::invalid_argument, "100 years", [&] {
-        return mutex{redis, "thing", {.lease = {.ttl = wraps_to_a_minute}}};
+        return mutex{redis, "thing", {.ttl = wraps_to_a_minute}};
     }));
     auto held = mutex{redis, "thing"}.acquire();
     EXPECT_TRUE(fails_with(errc::invalid_argument, "100 years", [&] { return held.extend(wraps_to_a_minute); }));

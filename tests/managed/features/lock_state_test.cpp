@@ -150,8 +150,8 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
         EXPECT_TRUE(shared_mutex(redis, "b").shared().acquire().extend());
     };
     use_briefly();
-    const auto permit = semaphore{redis, "a", 2, {.lease = {.ttl = 2h}, .numbered = true}}.acquire();
-    const auto reader = shared_mutex{redis, "b", {.lease = {.ttl = 2h}}}.shared().acquire();
+    const auto permit = semaphore{redis, "a", 2, {.ttl = 2h, .numbered = true}}.acquire();
+    const auto reader = shared_mutex{redis, "b", {.ttl = 2h}}.shared().acquire();
     use_briefly();
     EXPECT_GT(milliseconds{raw.pttl(helper_key("semaphore:a", "state"))}, 2h);
     EXPECT_GT(milliseconds{raw.pttl(helper_key("lock:b", "state"))}, 2h);

@@ -10,14 +10,14 @@ using names = std::vector<std::string>;
 
 /// Returns a mutex for a single name, or a multi_mutex for several.
 [[nodiscard]] inline acquirable lock_on(const client& redis, const names& all, const lease_options& lease = {}) {
-    if (all.size() == 1) return mutex{redis, all.front(), {.lease = lease}};
-    return multi_mutex{redis, all, {.lease = lease}};
+    if (all.size() == 1) return mutex{redis, all.front(), {LEASE_FIELDS(lease)}};
+    return multi_mutex{redis, all, {LEASE_FIELDS(lease)}};
 }
 
 class multi_fixture : public redis_fixture {
 protected:
     [[nodiscard]] multi_mutex lock_on_a_and_b(const lease_options& lease = {}) const {
-        return {redis, {"a", "b"}, {.lease = lease, .label = "me"}};
+        return {redis, {"a", "b"}, {LEASE_FIELDS(lease), .label = "me"}};
     }
 
     /// Returns a lock on a second client, which simulates another process.

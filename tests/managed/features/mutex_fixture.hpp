@@ -20,7 +20,7 @@ constexpr milliseconds wake_timeout = 1'500ms;
 
 /// Returns options with the given TTL. By default, the lease is renewed every third of it.
 [[nodiscard]] inline mutex_options with_ttl(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
-    return {.lease = {.ttl = ttl, .renew_every = renew_every}};
+    return {.ttl = ttl, .renew_every = renew_every};
 }
 
 [[nodiscard]] inline command_match extend_call() { return script_call(detail::scripts::mutex_extend); }

@@ -41,7 +41,7 @@ TEST_F(MutexLoss, IsDetectedByTheNextRenewalAndReportsTheReason) {
 // No timer watches a lease that is not renewed until lost() is called.
 TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
     const client own{server.url(), log.options()};
-    const auto held = mutex{own, "thing", {.lease = {.ttl = 1s, .renew_every = 0ms}}}.acquire();
+    const auto held = mutex{own, "thing", {.ttl = 1s, .renew_every = 0ms}}.acquire();
     ASSERT_TRUE(eventually(5s, [&] { return !held; }));
     for (int call = 0; call < 2; ++call) {
         EXPECT_TRUE(held.lost().stop_requested());
@@ -53,7 +53,7 @@ TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
 // The message must not claim that the key is missing, because a semaphore may still have other holders.
 TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
     const client own{server.url(), log.options()};
-    const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
+    const auto held = semaphore{own, "thing", 2, {.ttl = 60s, .renew_every = 200ms}}.acquire();
     raw.del("semaphore:thing");
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("no longer held"));
 }
@@ -102,7 +102,7 @@ TEST_F(Holder, ReleaseAfterReportsADeletedKey) {
 }
 
 TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
-    auto held = lock_with({.lease = {.ttl = 1s, .renew_every = 0ms}}).acquire();
+    auto held = lock_with({.ttl = 1s, .renew_every = 0ms}).acquire();
     ASSERT_TRUE(eventually(5s, [&] { return !held; }));
     EXPECT_EQ(held.release_after(60s), release_result::expired);
 }

@@ -144,7 +144,7 @@ TEST_F(Renewal, FailureInABatchIsConfirmedIndividually) {
         return fake_reply{results};
     })};
     const client behind_proxy{sharded.url(), {.on_event = *events}};
-    const mutex_options options{.lease = {.ttl = 60s, .renew_every = 100ms}, .fencing = fencing::off};
+    const mutex_options options{.ttl = 60s, .renew_every = 100ms, .fencing = fencing::off};
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
         held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());

@@ -10,7 +10,7 @@ namespace tranca::testing {
 
 /// Returns options with a long timeout, because a busy machine can exceed the default of at most 50 ms.
 [[nodiscard]] inline quorum_options quorum_with_ttl(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
-    return {.lease = {.ttl = ttl}, .time_limit = time_limit, .label = "me"};
+    return {.ttl = ttl, .time_limit = time_limit, .label = "me"};
 }
 
 /// The clients of one simulated process, one per master.

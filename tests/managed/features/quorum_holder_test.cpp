@@ -83,9 +83,9 @@ TEST_F(QuorumHolder, IsLostIfAMajorityLosesTheKey) {
 // Frozen masters of a quorum do not keep another lock of the same client from being renewed.
 TEST_F(QuorumHolder, DoesNotDelayOtherLeasesOfItsClient) {
     auto options = quorum_with_ttl(10s);
-    options.lease.renew_every = 10ms;
+    options.renew_every = 10ms;
     const auto slow = mine.lock(options).acquire();
-    const auto watched = mutex{mine[0], "other", {.lease = {.ttl = 1'500ms}}}.acquire();
+    const auto watched = mutex{mine[0], "other", {.ttl = 1'500ms}}.acquire();
     const auto end = watched.safe_until();
     const std::array silence{frozen(node(1)), frozen(node(2))};
     EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > end + 500ms; }));
@@ -130,9 +130,9 @@ TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
 TEST_F(QuorumHolder, NextLocalHolderGetsItsOwnMargin) {
     const quorum_clients own{urls(1)};
     auto careful = quorum_with_ttl(30s);
-    careful.lease.renew_every = 5s;
+    careful.renew_every = 5s;
     const auto usual = careful;
-    careful.lease.margin = 20s;
+    careful.margin = 20s;
     auto held = own.lock(usual).acquire();
     std::atomic<bool> is_granted{false};
     guard next;

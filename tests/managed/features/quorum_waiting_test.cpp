@@ -154,7 +154,7 @@ TEST_F(QuorumWait, StaleKeyOnTheFirstMasterDoesNotBlockWaiters) {
 TEST_F(QuorumWait, DoesNotKeepARestartedMasterFromTheHolder) {
     const quorum_clients others{urls(3)};
     auto options = quorum_with_ttl(60s);
-    options.lease.renew_every = 2s;
+    options.renew_every = 2s;
     const auto held = held_on_all(others.lock(options), 3);
     const auto holder_value = value(0);
     const std::jthread waiter{[&](const std::stop_token& stop) {

@@ -82,15 +82,15 @@ private:
         const auto order = pick(2) == 0 ? fairness::strict : fairness::bounded;
         return {self.clients.front(),
                 "thing",
-                {.lease = lease_for(self), .fairness = order, .replicas = wanted_replicas(), .label = self.label}};
+                {LEASE_FIELDS(lease_for(self)), .fairness = order, .replicas = wanted_replicas(), .label = self.label}};
     }
 
     [[nodiscard]] semaphore semaphore_for(const actor& self) const {
-        return {
-            self.clients.front(),
-            "thing",
-            2,
-            {.lease = lease_for(self), .numbered = is("numbered"), .replicas = wanted_replicas(), .label = self.label}};
+        return {self.clients.front(),
+                "thing",
+                2,
+                {LEASE_FIELDS(lease_for(self)), .numbered = is("numbered"), .replicas = wanted_replicas(),
+                 .label = self.label}};
     }
 
     [[nodiscard]] acquirable choose_lock(actor& self) {
@@ -98,17 +98,18 @@ private:
         self.claim = {};
         if (is("mutex")) return mutex_for(self);
         if (is("quorum"))
-            return quorum_mutex{std::span<const client>{self.clients}, "thing", {.lease = lease, .label = self.label}};
+            return quorum_mutex{
+                std::span<const client>{self.clients}, "thing", {LEASE_FIELDS(lease), .label = self.label}};
         if (is("multi"))
             return multi_mutex{self.clients.front(),
                                {"other", "thing"},
-                               {.lease = lease, .replicas = wanted_replicas(), .label = self.label}};
+                               {LEASE_FIELDS(lease), .replicas = wanted_replicas(), .label = self.label}};
         if (has_permits()) {
             self.claim = {.mode = mode::counted, .weight = pick(3) == 0 ? 2 : 1};
             return semaphore_for(self).weighted(self.claim.weight);
         }
         shared_mutex both{
-            self.clients.front(), "thing", {.lease = lease, .replicas = wanted_replicas(), .label = self.label}};
+            self.clients.front(), "thing", {LEASE_FIELDS(lease), .replicas = wanted_replicas(), .label = self.label}};
         if (pick(2) == 0) return both;
         self.claim.mode = mode::shared;
         return both.shared();

@@ -6,9 +6,7 @@ namespace {
 [[nodiscard]] mutex on_disk(const client& redis, std::int64_t replicas) {
     return {redis,
             "thing",
-            {.lease = {.ttl = 30s},
-             .fencing = fencing::off,
-             .replicas = {.count = replicas, .within = 10s, .on_disk = true}}};
+            {.ttl = 30s, .fencing = fencing::off, .replicas = {.count = replicas, .within = 10s, .on_disk = true}}};
 }
 
 TEST(OnDisk, GrantDependsOnTheReplyToWaitaof) {

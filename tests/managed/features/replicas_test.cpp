@@ -12,21 +12,22 @@ const std::vector<std::string> replicated_primitives{"mutex",  "unfenced", "fair
                                                      "writer", "reader",   "multi"};
 
 acquirable make_replicated(const std::string& title, const client& redis, const replicas& wanted) {
-    if (title == "mutex") return mutex{redis, "a", {.lease = long_lease, .replicas = wanted}};
+    if (title == "mutex") return mutex{redis, "a", {LEASE_FIELDS(long_lease), .replicas = wanted}};
     if (title == "unfenced")
-        return mutex{redis, "b", {.lease = long_lease, .fencing = fencing::off, .replicas = wanted}};
+        return mutex{redis, "b", {LEASE_FIELDS(long_lease), .fencing = fencing::off, .replicas = wanted}};
     if (title == "fair")
-        return mutex{redis, "c", {.lease = long_lease, .fairness = fairness::strict, .replicas = wanted}};
-    if (title == "semaphore") return semaphore{redis, "d", 2, {.lease = long_lease, .replicas = wanted}}.weighted(2);
-    if (title == "writer") return shared_mutex{redis, "e", {.lease = long_lease, .replicas = wanted}};
-    if (title == "reader") return shared_mutex{redis, "f", {.lease = long_lease, .replicas = wanted}}.shared();
-    return multi_mutex{redis, {"g", "h"}, {.lease = long_lease, .replicas = wanted}};
+        return mutex{redis, "c", {LEASE_FIELDS(long_lease), .fairness = fairness::strict, .replicas = wanted}};
+    if (title == "semaphore")
+        return semaphore{redis, "d", 2, {LEASE_FIELDS(long_lease), .replicas = wanted}}.weighted(2);
+    if (title == "writer") return shared_mutex{redis, "e", {LEASE_FIELDS(long_lease), .replicas = wanted}};
+    if (title == "reader") return shared_mutex{redis, "f", {LEASE_FIELDS(long_lease), .replicas = wanted}}.shared();
+    return multi_mutex{redis, {"g", "h"}, {LEASE_FIELDS(long_lease), .replicas = wanted}};
 }
 
 class Replicas : public ::testing::Test {
 protected:
     [[nodiscard]] mutex lock_with(const replicas& wanted) const {
-        return {redis, "thing", {.lease = long_lease, .replicas = wanted}};
+        return {redis, "thing", {LEASE_FIELDS(long_lease), .replicas = wanted}};
     }
 
     static void expect_too_few(const std::function<void()>& body) {
@@ -75,7 +76,7 @@ TEST_F(Replicas, TooFewAcknowledgmentsUndoTheGrant) {
 // WAIT may take longer than any other command.
 TEST_F(Replicas, AreWaitedForBeyondTheCommandTimeout) {
     const client impatient{pair.url() + short_timeouts};
-    const mutex lock{impatient, "thing", {.lease = long_lease, .replicas = {.count = 1, .within = 20s}}};
+    const mutex lock{impatient, "thing", {LEASE_FIELDS(long_lease), .replicas = {.count = 1, .within = 20s}}};
     lock.acquire().release();
     pair.wait_in_sync();
     pair.replica().freeze();
@@ -188,7 +189,7 @@ TEST_F(Replicas, AreNotWaitedForBeyondTheDeadline) {
 
 TEST_F(Replicas, UnacknowledgedGrantGivesOtherWaitersATurn) {
     auto lag = frozen(pair.replica());
-    const mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_within_50ms}};
+    const mutex lock{redis, "thing", {.ttl = 2s, .replicas = one_within_50ms}};
     auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
     EXPECT_TRUE(is_one_blocked());
     const client other{pair.url()};
@@ -244,7 +245,7 @@ TEST_F(Replicas, UpgradeThatAFailoverUndoesIsLostAtTheNextRenewal) {
 }
 
 TEST_F(Replicas, LagLongerThanTheLeaseOnlyDelaysAnUpgrade) {
-    const shared_mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_within_50ms}};
+    const shared_mutex lock{redis, "thing", {.ttl = 2s, .replicas = one_within_50ms}};
     auto held = lock.shared().acquire();
     pair.replica().freeze();
     std::stop_source stop;
@@ -263,7 +264,7 @@ TEST_F(Replicas, RedundantUpgradeDuringLagKeepsTheWriteLock) {
 }
 
 TEST_F(Replicas, MustHaveEveryNameOfAMultiMutex) {
-    const multi_mutex both{redis, {"a", "b"}, {.lease = long_lease, .replicas = one_replica}};
+    const multi_mutex both{redis, {"a", "b"}, {LEASE_FIELDS(long_lease), .replicas = one_replica}};
     both.acquire().release();
     pair.proxy().hold("EVAL");  // Holds back the renewal that precedes WAIT.
     auto attempt = std::async(std::launch::async, [&] { return both.try_acquire(); });
@@ -306,7 +307,7 @@ TEST_F(ReplicatedRenewals, EndOnAnIsolatedMasterBeforeTheReplicaFreesTheLock) {
     std::vector<guard> guards;
     for (const auto& title : replicated_primitives)
         guards.push_back(make_replicated(title, redis, with_renewals).acquire());
-    const auto without_option = mutex{redis, "other", {.lease = {.ttl = 1s}, .replicas = {.count = 1}}}.acquire();
+    const auto without_option = mutex{redis, "other", {.ttl = 1s, .replicas = {.count = 1}}}.acquire();
     std::this_thread::sleep_for(12s);
     for (const auto& held : guards)
         EXPECT_GT(held.safe_until(), clock::now() + 20s);
@@ -376,7 +377,7 @@ TEST_F(ReplicatedRenewals, NeedNoNewConnection) {
 
 TEST_F(ReplicatedRenewals, KeepTheirConnectionDespiteALongTtl) {
     const client own{pair.url(), {.max_idle_time = 4s}};
-    const auto keeps_client_busy = mutex{own, "other", {.lease = {.ttl = 3s}}}.acquire();
+    const auto keeps_client_busy = mutex{own, "other", {.ttl = 3s}}.acquire();
     std::vector<guard> guards;
     for (const auto& title : replicated_primitives)
         guards.push_back(make_replicated(title, own, with_renewals).acquire());
@@ -424,7 +425,7 @@ TEST_F(ReplicatedRenewals, AreNotDelayedByALockThatNeedsMoreReplicas) {
     redis_server second;
     second.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(pair.master().port())});
     const auto demanding = mutex{redis, "a", {.replicas = {.count = 2, .renewals = true}}}.acquire();
-    const auto modest = mutex{redis, "b", {.lease = {.ttl = 1s}, .replicas = with_renewals}}.acquire();
+    const auto modest = mutex{redis, "b", {.ttl = 1s, .replicas = with_renewals}}.acquire();
     const auto lag = frozen(second);
     EXPECT_FALSE(is_renewed_again(demanding));
     EXPECT_TRUE(modest);

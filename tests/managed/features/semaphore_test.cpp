@@ -7,10 +7,10 @@ namespace {
 class semaphore_fixture : public redis_fixture {
 protected:
     [[nodiscard]] semaphore limited_to(std::int64_t limit, milliseconds ttl = 10s) const {
-        return {redis, "thing", limit, {.lease = {.ttl = ttl}, .label = "me"}};
+        return {redis, "thing", limit, {.ttl = ttl, .label = "me"}};
     }
     [[nodiscard]] semaphore numbered(std::int64_t limit, milliseconds ttl = 10s) const {
-        return {redis, "thing", limit, {.lease = {.ttl = ttl}, .numbered = true}};
+        return {redis, "thing", limit, {.ttl = ttl, .numbered = true}};
     }
 
     /// Expires the lease of every holder.
@@ -72,7 +72,7 @@ TEST_F(Permits, AnyRequestGrantsExpiredPermitsToWaiters) {
 
 TEST_F(Permits, InspectListsTheHolders) {
     const auto one = limited_to(5).acquire();
-    const semaphore others{redis, "thing", 5, {.lease = {.ttl = 60s}, .label = "billing|2"}};
+    const semaphore others{redis, "thing", 5, {.ttl = 60s, .label = "billing|2"}};
     const auto two = others.weighted(2).acquire();
     const auto listed = others.inspect().holders;
     ASSERT_EQ(listed.size(), 2u);
@@ -85,7 +85,7 @@ TEST_F(Permits, InspectListsTheHolders) {
 }
 
 TEST_F(Permits, NumbersStayUniqueBesideUnnumberedHolders) {
-    const semaphore numbered{redis, "thing", 2, {.lease = {.ttl = 60s}, .numbered = true}};
+    const semaphore numbered{redis, "thing", 2, {.ttl = 60s, .numbered = true}};
     const auto first = numbered.acquire();
     auto other = limited_to(2).acquire();
     EXPECT_TRUE(force_release(redis, inspect(redis, "semaphore:thing"), limited_to(2).inspect().holders.front()));
@@ -287,7 +287,7 @@ TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
 // A handover from a holder to a waiter must also refresh the TTL of the stored limit.
 TEST_F(Limit, StaysRecordedUnderContention) {
     const client short_retention{server.url(), {.max_clock_setback = 1ms}};
-    const semaphore calls{short_retention, "thing", 1, {.lease = {.ttl = 3s}}};
+    const semaphore calls{short_retention, "thing", 1, {.ttl = 3s}};
     auto held = calls.acquire();
     raw.checked_command({"PEXPIRE", state_key, "1500"});
     auto next = std::async(std::launch::async, [&] { return calls.acquire(); });
@@ -383,7 +383,7 @@ TEST_F(Limit, OverrideOutlastsALongReleaseAfter) {
 
 TEST_F(Limit, StaysRecordedWhileAHolderRenews) {
     const client short_retention{server.url(), {.max_clock_setback = 100ms}};
-    const auto held = semaphore{short_retention, "thing", 2, {.lease = {.ttl = 3s}}}.acquire();
+    const auto held = semaphore{short_retention, "thing", 2, {.ttl = 3s}}.acquire();
     EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(state_key) == 1; }));
 }
 

@@ -12,7 +12,7 @@ inline constexpr milliseconds long_wait = 20s;  // Elapses only if something is 
 inline constexpr milliseconds shared_wake_timeout =
     2500ms;  // Shorter than the 3 s after which a waiter retries unprompted.
 
-[[nodiscard]] inline shared_options shared_with_ttl(milliseconds ttl) { return {.lease = {.ttl = ttl}, .label = "me"}; }
+[[nodiscard]] inline shared_options shared_with_ttl(milliseconds ttl) { return {.ttl = ttl, .label = "me"}; }
 
 /// Runs a blocking operation on its own thread. The destructor cancels it.
 template <class Result>

@@ -126,7 +126,7 @@ TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
 }
 
 TEST_F(SharedState, InspectListsTheHolders) {
-    const shared_mutex labeled{redis, "thing", {.lease = {.ttl = 20s}, .label = "a|label"}};
+    const shared_mutex labeled{redis, "thing", {.ttl = 20s, .label = "a|label"}};
     const auto one = labeled.shared().acquire();
     const auto two = readers.acquire();
     const auto all = lock.inspect().holders;

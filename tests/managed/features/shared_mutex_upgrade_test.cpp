@@ -140,7 +140,7 @@ TEST_F(ModeChange, DestroyingTheClientCancelsAnUpgrade) {
 }
 
 TEST_F(ModeChange, LeaseIsRenewedDuringAndAfterAnUpgrade) {
-    const shared_mutex renewed{redis, "thing", {.lease = {.ttl = 1500ms}}};
+    const shared_mutex renewed{redis, "thing", {.ttl = 1500ms}};
     auto held = renewed.shared().acquire();
     auto other = readers.acquire();
     auto upgrade = wait_to_upgrade(renewed, held);
@@ -168,7 +168,7 @@ TEST_F(ModeChange, ReportsALostLeaseToACallbackThatDestroysTheGuard) {
 
 TEST_F(ModeChange, UpgradeFailsWhenTheReadLeaseExpires) {
     const auto other = readers.acquire();
-    const shared_mutex expiring{redis, "thing", {.lease = {.ttl = 1s, .renew_every = 0ms}}};
+    const shared_mutex expiring{redis, "thing", {.ttl = 1s, .renew_every = 0ms}};
     auto held = expiring.shared().acquire();
     const stopwatch since_start;
     EXPECT_EQ(expiring.try_upgrade_for(held, long_wait), upgrade_result::lost);

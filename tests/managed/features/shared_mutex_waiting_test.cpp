@@ -168,7 +168,7 @@ TEST_F(SharedWaiting, DowngradeAdmitsManyReadersOverSeveralScriptCalls) {
     std::vector<async::guard> reading;
     event_loop loop;
     const client unbounded{server.url(), {.max_queued_waiters = count}};
-    const auto others = shared_mutex{unbounded, "thing", {.lease = {.ttl = 60s}}}.shared();
+    const auto others = shared_mutex{unbounded, "thing", {.ttl = 60s}}.shared();
     for (std::size_t i = 0; i < count; ++i)
         async::acquire(others, 3 * long_wait, loop.executor(),
                        [&](auto, auto held) { reading.push_back(std::move(held)); });

@@ -113,7 +113,7 @@ protected:
 
 // The script is not cached yet, so it is sent twice, and each of the replies takes most of the timeout.
 TEST_F(BusyPool, CommitGetsItsFullTimeoutAfterWaitingForAConnection) {
-    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.acquire();
+    auto held = mutex{redis, "a", {.ttl = 60s}}.acquire();
     proxy.delay_replies(1'500ms, named("EVAL|EVALSHA"));
     occupy_pool(redis);
     EXPECT_EQ(held.commit({{"INCR", "count"}})[0].integer(), 1);
@@ -280,7 +280,7 @@ TEST_F(ClientConnections, IdleConnectionsToADemotedServerCauseNoError) {
 // Simulates a firewall that drops its connection state without sending a reset.
 TEST_F(ClientConnections, SilentlyDeadConnectionsFailAtMostOneCall) {
     const client redis{proxy.url() + "?command_timeout=500ms"};
-    const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
+    const mutex lock{redis, "a", {.ttl = 60s}};
     lock.acquire().release();
     const auto black_hole_connections = [&] {
         for (std::size_t i = 1; i <= proxy.connections_seen(); ++i) {

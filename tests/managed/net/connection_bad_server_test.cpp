@@ -159,7 +159,7 @@ TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
         return {.bytes = name == "SET" ? "+OK\r\n" : ":1\r\n"};
     }};
     const client redis{server.url()};
-    const mutex lock{redis, "thing", {.lease = {.renew_every = milliseconds{0}}}};
+    const mutex lock{redis, "thing", {.renew_every = milliseconds{0}}};
     auto held = lock.acquire();
     const auto until = held.safe_until();
     EXPECT_TRUE(held.extend());

@@ -74,7 +74,7 @@ protected:
         return std::async(std::launch::async, [&lock] { return lock.try_acquire_for(3 * generous_timeout); });
     }
 
-    const mutex_options often_renewed{.lease = {.ttl = 20s, .renew_every = 30ms}};
+    const mutex_options often_renewed{.ttl = 20s, .renew_every = 30ms};
     const acl_user first = user_without(server, {});
     const acl_user second = user_without(server, {});
     const std::shared_ptr<token_service> service = std::make_shared<token_service>();

@@ -28,7 +28,7 @@ protected:
 
     failing_proxy proxy{server.tcp()};
     const client redis{proxy.url()};
-    const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
+    const mutex lock{redis, "a", {.ttl = 60s}};
 };
 
 TEST_P(ProxyError, DoesNotEndAWait) {
@@ -52,7 +52,7 @@ TEST_P(ProxyError, DoesNotDropARelease) {
 }
 
 TEST_P(ProxyError, DoesNotEndALease) {
-    auto held = mutex(redis, "a", {.lease = {.ttl = 20s, .renew_every = 30ms}}).acquire();
+    auto held = mutex(redis, "a", {.ttl = 20s, .renew_every = 30ms}).acquire();
     proxy.fail_with(GetParam());
     EXPECT_TRUE(has_rejected_scripts(3));
     const auto expiry = raw.expires_at("lock:a");

@@ -34,9 +34,9 @@ protected:
 };
 
 TEST_F(Topology, EveryLeaseIsVerifiedOnTheNewMasterWithoutBeingExtended) {
-    const auto renewed = mutex{redis, "renewed", {.lease = {.ttl = 60s}}}.acquire();
-    const auto permit = semaphore{redis, "permits", 2, {.lease = never_renewed}}.acquire();
-    const auto kept = mutex{redis, "kept", {.lease = never_renewed}}.acquire();
+    const auto renewed = mutex{redis, "renewed", {.ttl = 60s}}.acquire();
+    const auto permit = semaphore{redis, "permits", 2, {LEASE_FIELDS(never_renewed)}}.acquire();
+    const auto kept = mutex{redis, "kept", {LEASE_FIELDS(never_renewed)}}.acquire();
     replicate("lock:kept");
     std::this_thread::sleep_for(5s);
     const auto deadline = kept.safe_until();
@@ -71,7 +71,7 @@ TEST_F(Topology, WaiterRetriesOnNewMaster) {
 }
 
 TEST_F(Topology, HolderKeepsItsLockWithoutSentinelsEvenIfItMustReconnect) {
-    auto held = mutex{redis, "thing", {.lease = {.ttl = 3s}}}.acquire();
+    auto held = mutex{redis, "thing", {.ttl = 3s}}.acquire();
     sentinel.reply_with(never_replying());
     std::this_thread::sleep_for(4s);
     EXPECT_TRUE(mutex(redis, "established").try_acquire());
@@ -243,7 +243,7 @@ TEST_F(Topology, FollowsFailoverAnnouncementImmediately) {
         return {master_address_reply(port)};
     });
     const client rarely_polling{url + "?check_every=600s"};
-    const auto held = mutex{rarely_polling, "thing", {.lease = never_renewed}}.acquire();
+    const auto held = mutex{rarely_polling, "thing", {LEASE_FIELDS(never_renewed)}}.acquire();
     std::this_thread::sleep_for(1s);
     report_master(new_master.port());
     EXPECT_TRUE(eventually(1'200ms, [&] { return !held; }));

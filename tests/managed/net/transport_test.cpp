@@ -67,7 +67,7 @@ TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
     proxy.hold_reply("CLIENT");
     async_acquisitions acquisitions;
     for (std::size_t i = 0; i < count; ++i)
-        acquisitions.start(mutex{redis, std::to_string(i), {.lease = long_lease}});
+        acquisitions.start(mutex{redis, std::to_string(i), {LEASE_FIELDS(long_lease)}});
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     const auto reads = [&] { return std::stoul(raw.info("total_reads_processed")); };
     const auto before = reads();
@@ -80,7 +80,7 @@ TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
 // If the acquire were resent after NOSCRIPT, it would run after the release and leave an orphaned permit.
 TEST_F(Transport, ResendsOnlyReleaseAfterCanceledAcquire) {
     const client redis{long_timeout_url};
-    const semaphore permits{redis, "a", 1, {.lease = long_lease}};
+    const semaphore permits{redis, "a", 1, {LEASE_FIELDS(long_lease)}};
     permits.acquire().release();
     flush_scripts(server);
     proxy.hold_reply("EVALSHA");
@@ -101,7 +101,7 @@ TEST_F(Transport, ResendsOnlyReleaseAfterCanceledAcquire) {
 
 TEST_F(Transport, RetriesReleaseUntilServerReplies) {
     const client redis{proxy.url() + short_timeouts};
-    auto held = mutex{redis, "a", {.lease = long_lease}}.try_acquire_for(generous_timeout);
+    auto held = mutex{redis, "a", {LEASE_FIELDS(long_lease)}}.try_acquire_for(generous_timeout);
     ASSERT_TRUE(held);
     proxy.black_hole(direction::to_server);
     EXPECT_EQ(held.release(), release_result::unknown);
@@ -115,7 +115,7 @@ TEST_F(Transport, RetriesReleaseUntilServerReplies) {
 
 TEST_F(Transport, RenewalReplacesStalledConnectionDespiteLongCommandTimeout) {
     const client redis{long_timeout_url};
-    const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
+    const auto held = mutex{redis, "a", {.ttl = 3s}}.acquire();
     proxy.hold(matching_regex("lock:b"));
     const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(generous_timeout)); }};
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
@@ -125,7 +125,7 @@ TEST_F(Transport, RenewalReplacesStalledConnectionDespiteLongCommandTimeout) {
 
 TEST_F(Transport, GuardReleasesKeyExtendedByUnacknowledgedRenewal) {
     const client redis{long_timeout_url};
-    auto held = mutex{redis, "a", {.lease = {.ttl = 3s, .renew_every = 2s}}}.acquire();
+    auto held = mutex{redis, "a", {.ttl = 3s, .renew_every = 2s}}.acquire();
     const auto first_lease_ends = clock::now() + 3100ms;
     proxy.black_hole(direction::to_client);
     ASSERT_TRUE(eventually(generous_timeout, [&] { return clock::now() > first_lease_ends; }));
@@ -137,7 +137,7 @@ TEST_F(Transport, GuardReleasesKeyExtendedByUnacknowledgedRenewal) {
 
 TEST_F(Transport, QuorumWaitSurvivesSlowResendAfterNoscript) {
     const client redis{long_timeout_url};
-    const quorum_mutex lock{{redis}, "a", {.lease = long_lease, .time_limit = 200ms}};
+    const quorum_mutex lock{{redis}, "a", {LEASE_FIELDS(long_lease), .time_limit = 200ms}};
     lock.acquire().release();
     // A stream ID in the future forces the next acquire to raise its fencing token, which takes a script.
     raw.checked_command({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});
@@ -192,7 +192,7 @@ TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
 
 TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
     client redis{long_timeout_url};
-    const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 20ms}}}.acquire();
+    const auto held = mutex{redis, "renewed", {.ttl = 60s, .renew_every = 20ms}}.acquire();
     proxy.throttle_requests(1'024, 1ms);
     auto large = std::async(std::launch::async, [&] { redis.command("SET", "large", std::string(8 << 20, 'x')); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_seen() == 2; }));
@@ -234,7 +234,7 @@ TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
     const client redis{long_timeout_url};
     const semaphore permits{redis, "a", 1};
     permits.acquire().release();
-    const auto held = mutex{redis, "b", {.lease = {.ttl = 60s, .renew_every = 2s}}}.acquire();
+    const auto held = mutex{redis, "b", {.ttl = 60s, .renew_every = 2s}}.acquire();
     proxy.forget_commands();
     proxy.hold_reply("EVALSHA");
     for (int i = 0; i < 3'000; ++i)

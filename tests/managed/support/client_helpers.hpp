@@ -4,6 +4,7 @@
 #include <tranca/managed.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
 
+#include "managed/support/lease_fields.hpp"
 #include "managed/support/names.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/sentinel_set.hpp"

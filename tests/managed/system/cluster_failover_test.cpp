@@ -40,15 +40,15 @@ TEST_P(ClusterFailover, HoldersAndWaitersSurvive) {
     const auto name = name_at(0);
     const mutex late{other, name_at(0, 8)};
     auto& master = owner_of(name);
-    auto held = mutex{redis, name, {.lease = long_lease}}.acquire();
-    const semaphore permits{redis, name, 1, {.lease = long_lease}};
+    auto held = mutex{redis, name, {LEASE_FIELDS(long_lease)}}.acquire();
+    const semaphore permits{redis, name, 1, {LEASE_FIELDS(long_lease)}};
     auto permit = permits.acquire();
-    auto reader = shared_mutex{redis, name_at(0, 9), {.lease = long_lease}}.shared().acquire();
-    auto on_other_node = mutex{redis, name_at(1), {.lease = long_lease}}.acquire();
+    auto reader = shared_mutex{redis, name_at(0, 9), {LEASE_FIELDS(long_lease)}}.shared().acquire();
+    auto on_other_node = mutex{redis, name_at(1), {LEASE_FIELDS(long_lease)}}.acquire();
     guard next;
     std::optional<error> failure;
     std::jthread waiter{[&] {
-        failure = thrown_by([&] { next = mutex{other, name, {.lease = long_lease}}.try_acquire_for(120s); });
+        failure = thrown_by([&] { next = mutex{other, name, {LEASE_FIELDS(long_lease)}}.try_acquire_for(120s); });
     }};
     EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(master); }));
     set.wait_in_sync();
@@ -89,10 +89,10 @@ TEST_F(ClusterFailover, FencingTokenRejectsUnreplicatedHolder) {
     const client second{url};
     set.server(replica).freeze();  // for less than the node timeout
     master.checked_command({"CLIENT", "KILL", "TYPE", "REPLICA"});
-    auto held = mutex{first, name, {.lease = long_lease}}.acquire();
+    auto held = mutex{first, name, {LEASE_FIELDS(long_lease)}}.acquire();
     master.sigkill();
     set.server(replica).resume();
-    auto newer = mutex{second, name, {.lease = long_lease}}.try_acquire_for(120s);
+    auto newer = mutex{second, name, {LEASE_FIELDS(long_lease)}}.try_acquire_for(120s);
     ASSERT_TRUE(newer);
     EXPECT_TRUE(fenced_write(second, name_at(1), newer.fence().value(), "new value"));
     EXPECT_FALSE(fenced_write(first, name_at(1), held.fence().value(), "stale value"));

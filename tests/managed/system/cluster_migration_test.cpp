@@ -35,8 +35,8 @@ protected:
 };
 
 TEST_F(ClusterMigration, HoldersSurvive) {
-    auto held = mutex{redis, name, {.lease = renewed_often}}.acquire();
-    const semaphore permits{redis, name, 1, {.lease = renewed_often}};
+    auto held = mutex{redis, name, {LEASE_FIELDS(renewed_often)}}.acquire();
+    const semaphore permits{redis, name, 1, {LEASE_FIELDS(renewed_often)}};
     auto permit = permits.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
@@ -71,8 +71,8 @@ TEST_F(ClusterMigration, ReplicasOfBothNodesAcknowledgeASplitMultiMutex) {
 TEST_F(ClusterMigration, RenewalsAreAcknowledgedWhereTheKeyIs) {
     constexpr replicas wanted{.count = 1, .within = 3s, .renewals = true};
     const auto split =
-        multi_mutex{redis, {name + "a", name + "b"}, {.lease = renewed_often, .replicas = wanted}}.acquire();
-    const auto permit = semaphore{redis, name, 1, {.lease = renewed_often, .replicas = wanted}}.acquire();
+        multi_mutex{redis, {name + "a", name + "b"}, {LEASE_FIELDS(renewed_often), .replicas = wanted}}.acquire();
+    const auto permit = semaphore{redis, name, 1, {LEASE_FIELDS(renewed_often), .replicas = wanted}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to, "lock:" + name + "b");
     EXPECT_TRUE(is_renewed(split) && is_renewed(permit));
@@ -86,9 +86,9 @@ TEST_F(ClusterMigration, RenewalsAreAcknowledgedWhereTheKeyIs) {
 // The old node aborts a script that uses a key after deleting it. That must not cost a holder its lock.
 TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
     const lease_options lease{.ttl = 60s};
-    const std::vector<acquirable> locks{mutex{redis, name, {.lease = lease}},
-                                        semaphore{redis, name + "permits", 1, {.lease = lease}},
-                                        shared_mutex{redis, name + "sides", {.lease = lease}}};
+    const std::vector<acquirable> locks{mutex{redis, name, {LEASE_FIELDS(lease)}},
+                                        semaphore{redis, name + "permits", 1, {LEASE_FIELDS(lease)}},
+                                        shared_mutex{redis, name + "sides", {LEASE_FIELDS(lease)}}};
     std::vector<guard> held;
     for (const auto& lock : locks)
         held.push_back(lock.acquire());
@@ -104,9 +104,9 @@ TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
 }
 
 TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
-    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    auto held = mutex{redis, name, {.ttl = 60s}}.acquire();
     guard next;
-    std::jthread waiter{[&] { next = mutex{other, name, {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
+    std::jthread waiter{[&] { next = mutex{other, name, {.ttl = 60s}}.try_acquire_for(60s); }};
     ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
     set.move_slot(slot, set.index_of(*to));
     EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));  // the waiter retries within 3 s
@@ -119,7 +119,7 @@ TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
 
 // The new node rejects the waiter's script with TRYAGAIN, because the queue's keys do not exist on either node yet.
 TEST_F(ClusterMigration, WaiterCanBeCanceledMidway) {
-    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    auto held = mutex{redis, name, {.ttl = 60s}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
     std::stop_source stop;
@@ -142,7 +142,7 @@ TEST_F(ClusterMigration, WaiterCanBeCanceledMidway) {
 // No script can run while the keys of a lock are split between two nodes, and the client must back off meanwhile.
 TEST_F(ClusterMigration, ReleaseIsUnknownMidwayAndSucceedsAfterwards) {
     const client short_timeout_client{set.url() + short_timeouts};
-    auto held = mutex{short_timeout_client, name, {.lease = {.ttl = 60s}}}.acquire();
+    auto held = mutex{short_timeout_client, name, {.ttl = 60s}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to, "lock:" + name);
     const auto before = set.error_count("TRYAGAIN");
@@ -193,7 +193,7 @@ TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
 // The release gets MOVED or ASK, and the acquire that is pipelined behind it must not overtake it.
 TEST_F(ClusterMigration, TryAcquireSucceedsAfterOwnRedirectedRelease) {
     for (const bool is_moved : {true, false}) {
-        const mutex lock{redis, name, {.lease = {.ttl = 60s}}};
+        const mutex lock{redis, name, {.ttl = 60s}};
         auto held = lock.acquire();
         auto& source = owner_of(name);
         auto& target = master_other_than(source);
@@ -212,7 +212,7 @@ TEST_F(ClusterMigration, TryAcquireSucceedsAfterOwnRedirectedRelease) {
 // The client learns the new node from another request, while the old one has not yet answered the release.
 TEST_F(ClusterMigration, TryAcquireWaitsForOwnReleaseOnTheOldNode) {
     const client with_long_timeout{set.url() + "?command_timeout=30s"};
-    const mutex lock{with_long_timeout, name, {.lease = {.ttl = 60s}}};
+    const mutex lock{with_long_timeout, name, {.ttl = 60s}};
     async::guard held{lock.acquire()};
     set.move_slot(slot, set.index_of(*to));
     auto freeze_fault = frozen(*from);
@@ -227,7 +227,7 @@ TEST_F(ClusterMigration, TryAcquireWaitsForOwnReleaseOnTheOldNode) {
 // The redirect arrives after the waiter has given up.
 TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectAfterCancellation) {
     const client with_long_timeout{set.url() + "?command_timeout=30s"};
-    const semaphore permits{with_long_timeout, name, 1, {.lease = {.ttl = 60s}}};
+    const semaphore permits{with_long_timeout, name, 1, {.ttl = 60s}};
     permits.acquire().release();
     set.move_slot(slot, set.index_of(*to));
     monitor_reader monitor{*to};
@@ -248,8 +248,8 @@ TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectAfterCancellation) {
 }
 
 TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
-    const auto permit = semaphore{redis, name, 2, {.lease = renewed_often, .numbered = true}}.acquire();
-    const auto reading = shared_mutex{redis, name, {.lease = renewed_often}}.shared().acquire();
+    const auto permit = semaphore{redis, name, 2, {LEASE_FIELDS(renewed_often), .numbered = true}}.acquire();
+    const auto reading = shared_mutex{redis, name, {LEASE_FIELDS(renewed_often)}}.shared().acquire();
     set.begin_move(slot, *from, *to);
     for (const auto& key : {"semaphore:" + name, "lock:" + name})
         from->checked_command({"MIGRATE", "127.0.0.1", std::to_string(to->port()), key, "0", "5000"});
@@ -260,7 +260,7 @@ TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
 
 // After the migration, the waiter's ticket still names a channel on the old node.
 TEST_F(ClusterMigration, WaiterKeepsItsQueuePosition) {
-    const mutex_options fair{.lease = {.ttl = 60s}, .fairness = fairness::strict};
+    const mutex_options fair{.ttl = 60s, .fairness = fairness::strict};
     auto held = mutex{redis, name, fair}.acquire();
     auto next = std::async(std::launch::async, [&] {
         return mutex{other, name, fair}.try_acquire_for(generous_timeout);

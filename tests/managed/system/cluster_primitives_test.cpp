@@ -59,7 +59,7 @@ TEST_F(ClusterPrimitives, AreRenewedWhileOneNodeIsUnresponsive) {
     const client with_long_timeout{set.url() + "?command_timeout=3s"};
     std::vector<guard> held;
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
-        held.push_back(mutex{with_long_timeout, name_at(node), {.lease = renewed_often}}.acquire());
+        held.push_back(mutex{with_long_timeout, name_at(node), {LEASE_FIELDS(renewed_often)}}.acquire());
     {
         const auto freeze_fault = frozen(owner_of(name_at(0)));
         EXPECT_TRUE(is_renewed(held[1]));
@@ -71,7 +71,7 @@ TEST_F(ClusterPrimitives, AreRenewedWhileOneNodeIsUnresponsive) {
 // A wait that never gets a reply must end on time, and must throw instead of reporting the lock as busy.
 TEST_F(ClusterPrimitives, TimeOutIfAllNodesAreUnresponsive) {
     const client short_timeout_client{set.url() + short_timeouts};
-    const mutex lock{short_timeout_client, name_at(0), {.lease = {.ttl = 60s}}};
+    const mutex lock{short_timeout_client, name_at(0), {.ttl = 60s}};
     EXPECT_TRUE(lock.try_acquire());
     {
         std::vector<fault> freeze_fault;
@@ -94,7 +94,7 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
     std::vector<guard> held;
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {
         names.push_back(name_at(node));
-        held.push_back(mutex{redis, names.back(), {.lease = renewed_often}}.acquire());
+        held.push_back(mutex{redis, names.back(), {LEASE_FIELDS(renewed_often)}}.acquire());
     }
     {
         std::vector<std::jthread> threads;

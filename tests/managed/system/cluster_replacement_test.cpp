@@ -35,8 +35,7 @@ TEST(ClusterReplacement, HoldersAndWaitersSurviveARollingUpdate) {
     std::vector masters{&set.server(0), &set.server(1), &set.server(2)};
     const std::vector<std::string> names{"{b}", "{c}", "{a}"};  // One for each master.
     const client redis{set.url()};
-    auto held =
-        multi_mutex{redis, {"{a}held", "{b}held", "{c}held"}, {.lease = {.ttl = 60s, .renew_every = 1s}}}.acquire();
+    auto held = multi_mutex{redis, {"{a}held", "{b}held", "{c}held"}, {.ttl = 60s, .renew_every = 1s}}.acquire();
     contenders all{[&](const client& own) { return multi_mutex{own, names}.try_acquire_for(120s); }, {set.url()}};
 
     // Without the barrier, a new replica may migrate to an earlier successor, which has no replicas left.
@@ -60,7 +59,7 @@ using ClusterAddresses = slot_fixture;
 TEST_F(ClusterAddresses, RedirectIsTranslated) {
     const tcp_proxy forwarded{to->tcp()};
     const client redis{url + "&check_every=0&address_map=" + to->tcp().text() + "=" + forwarded.where().text()};
-    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    auto held = mutex{redis, name, {.ttl = 60s}}.acquire();
     set.move_slot(slot, set.index_of(*to));
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_GT(forwarded.commands(named("EVAL(SHA)?")), 0U);
@@ -88,7 +87,7 @@ TEST_F(ClusterAddresses, NodeOfAnotherClusterIsNeverUsed) {
 TEST_F(ClusterAddresses, NodesAtMaxclientsAreNotAbandonedForAnotherCluster) {
     cluster_set foreign{6s};
     const client holder{url};
-    const auto held = mutex{holder, name, {.lease = {.ttl = 1h}}}.acquire();
+    const auto held = mutex{holder, name, {.ttl = 1h}}.acquire();
     tcp_proxy seed_node{from->tcp()};
     const client redis{"redis-cluster://" + seed_node.where().text() + "?check_every=100ms"};
     const mutex lock{redis, name};

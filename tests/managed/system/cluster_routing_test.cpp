@@ -103,7 +103,7 @@ TEST_F(ClusterRouting, ChecksPermissionsOnEachNode) {
     set.set_user("worker", "secret",
                  "+cluster|slots +asking +eval +evalsha +set +xadd +get +mget +del +time +pttl +pexpire +zrange +hdel");
     const client restricted{set.url("worker:secret@")};
-    const mutex lock{restricted, name, {.lease = renewed_often}};
+    const mutex lock{restricted, name, {LEASE_FIELDS(renewed_often)}};
     EXPECT_TRUE(mutex(restricted, name_at(1)).try_acquire());
     from->checked_command({"ACL", "SETUSER", "worker", "-del"});
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return lock.try_acquire(); }));

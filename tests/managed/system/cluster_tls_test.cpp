@@ -27,7 +27,7 @@ TEST_F(ClusterTls, WorksWithEveryNodeAndAfterASlotMoves) {
     const client other{set.tls_url() + trusted_options};
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {
         const auto name = name_at(node);
-        auto held = mutex{redis, name, {.lease = renewed_often}}.acquire();
+        auto held = mutex{redis, name, {LEASE_FIELDS(renewed_often)}}.acquire();
         guard next;
         std::jthread waiter{[&] { next = mutex{other, name}.try_acquire_for(60s); }};
         EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));

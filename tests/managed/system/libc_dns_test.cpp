@@ -211,7 +211,7 @@ TEST_F(StalledDns, DoesNotBlockAWaiterBeyondItsDeadline) {
 
 TEST_F(StalledDns, DoesNotBlockAReleaseBeyondItsTimeouts) {
     const client redis{"redis://silent.example?connect_timeout=500ms&command_timeout=500ms&check_every=0"};
-    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
+    auto held = mutex{redis, "a", {.ttl = 60s}}.try_acquire_for(generous_timeout);
     set_stalled(true);
     kill_connections(server);
     const stopwatch since_start;
@@ -223,7 +223,7 @@ TEST_F(StalledDns, DoesNotBlockAReleaseBeyondItsTimeouts) {
 
 TEST_F(StalledDns, DoesNotKeepAHolderFromReconnecting) {
     const client redis{"redis://silent.example?command_timeout=20s"};
-    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
+    auto held = mutex{redis, "a", {.ttl = 60s}}.try_acquire_for(generous_timeout);
     set_stalled(true);
     kill_connections(server);
     EXPECT_TRUE(held.extend());
@@ -245,7 +245,7 @@ protected:
 
 TEST_F(DnsChange, MovesAClientOnlyWhenItsAddressHasDisappeared) {
     const redis_server green;
-    const auto held = mutex{following, "thing", {.lease = {.ttl = 600s, .renew_every = 0ms}}}.acquire();
+    const auto held = mutex{following, "thing", {.ttl = 600s, .renew_every = 0ms}}.acquire();
     resolve_names_to({green.port(), server.port()});
     EXPECT_TRUE(throughout(500ms, [&] { return static_cast<bool>(held); }));
     resolve_names_to({green.port()});

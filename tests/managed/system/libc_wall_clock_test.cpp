@@ -28,11 +28,11 @@ protected:
 
     [[nodiscard]] static std::vector<acquirable> locks(const client& redis) {
         constexpr lease_options lease{.ttl = 1s};
-        return {mutex{redis, "mutex", {.lease = lease}},
-                mutex{redis, "fair mutex", {.lease = lease, .fairness = fairness::strict}},
-                semaphore{redis, "semaphore", 1, {.lease = lease}},
-                shared_mutex{redis, "shared mutex", {.lease = lease}},
-                multi_mutex{redis, {"one", "other"}, {.lease = lease}}};
+        return {mutex{redis, "mutex", {LEASE_FIELDS(lease)}},
+                mutex{redis, "fair mutex", {LEASE_FIELDS(lease), .fairness = fairness::strict}},
+                semaphore{redis, "semaphore", 1, {LEASE_FIELDS(lease)}},
+                shared_mutex{redis, "shared mutex", {LEASE_FIELDS(lease)}},
+                multi_mutex{redis, {"one", "other"}, {LEASE_FIELDS(lease)}}};
     }
     [[nodiscard]] static std::vector<guard> acquire_all(const client& redis) {
         std::vector<guard> held;
@@ -94,8 +94,8 @@ TEST_F(WallClock, UnsetClockLeavesNoQuorumLockBehind) {
 using Suspension = WallClock;
 
 TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
-    const auto brief = mutex{redis, "brief", {.lease = {.ttl = 60s}}}.acquire();
-    const auto lasting = mutex{redis, "lasting", {.lease = {.ttl = 1h}}}.acquire();
+    const auto brief = mutex{redis, "brief", {.ttl = 60s}}.acquire();
+    const auto lasting = mutex{redis, "lasting", {.ttl = 1h}}.acquire();
     const auto end = lasting.safe_until();
     const loss_watch loss{brief};
     seconds_suspended += 120;

@@ -149,7 +149,7 @@ TEST_F(SentinelDiscovery, IsRepeatedInAForkedChild) {
     auto where = endpoint_with_sentinels({set.sentinel_port(0), set.sentinel_port(1)});
     where.check_every = 1ms;
     client redis{where};
-    const auto held = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    const auto held = mutex{redis, "thing", {.ttl = 60s}}.acquire();
     std::jthread busy{[&](const std::stop_token& stop) {
         while (!stop.stop_requested())
             redis.command("PING");

@@ -39,14 +39,14 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     const lease_options long_lease{.ttl = 90s, .renew_every = 1s};
     client redis{url};
     const client other{url};
-    auto held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
-    auto unreplicated = mutex{redis, "forgotten", {.lease = long_lease}}.acquire();
-    const semaphore permits{redis, "places", 1, {.lease = long_lease}};
+    auto held = mutex{redis, "thing", {LEASE_FIELDS(long_lease)}}.acquire();
+    auto unreplicated = mutex{redis, "forgotten", {LEASE_FIELDS(long_lease)}}.acquire();
+    const semaphore permits{redis, "places", 1, {LEASE_FIELDS(long_lease)}};
     auto permit = permits.acquire();
     guard next;
     std::optional<error> failure;
     std::jthread waiter{[&] {
-        failure = thrown_by([&] { next = mutex{other, "thing", {.lease = {.ttl = 20s}}}.try_acquire_for(120s); });
+        failure = thrown_by([&] { next = mutex{other, "thing", {.ttl = 20s}}.try_acquire_for(120s); });
     }};
     EXPECT_TRUE(wait_for_waiter(set.master()));
     set.wait_in_sync();
@@ -78,7 +78,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
 
 TEST_P(SentinelFailover, CommitWritesOnlyIfTheNewMasterHasTheLock) {
     client redis{url};
-    const mutex_options options{.lease = {.ttl = 180s, .renew_every = 0s}};
+    const mutex_options options{.ttl = 180s, .renew_every = 0s};
     const request increment{"INCR", "count"};
     auto held = mutex{redis, "thing", options}.acquire();
     auto unreplicated = mutex{redis, "forgotten", options}.acquire();
@@ -97,7 +97,7 @@ TEST_P(SentinelFailover, CommitWritesOnlyIfTheNewMasterHasTheLock) {
 
 TEST_P(SentinelFailover, RemainingReplicaAcknowledgesRenewals) {
     const client redis{url};
-    const mutex_options options{.lease = {.ttl = 90s, .renew_every = 1s}, .replicas = {.count = 1, .renewals = true}};
+    const mutex_options options{.ttl = 90s, .renew_every = 1s, .replicas = {.count = 1, .renewals = true}};
     auto held = mutex{redis, "thing", options}.acquire();
     set.wait_in_sync();
     start_failover();

@@ -42,7 +42,7 @@ protected:
 // A grant that a replica has acknowledged survives the failover, so it stays exclusive while its guard is true.
 TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
     mutex_options options;
-    options.lease.ttl = 6s;
+    options.ttl = 6s;
     options.replicas = {.count = 1, .within = 200ms};
     contenders all{[&](const client& own) {
                        return mutex{own, "thing", options}.try_acquire_for(acquire_timeout);
@@ -70,7 +70,7 @@ TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
 // The handshake of every new connection times out, as on an overloaded master that the sentinels still consider up.
 TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
     contenders all{[&](const client& own) {
-                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(acquire_timeout);
+                       return mutex{own, "thing", {.ttl = 4s}}.try_acquire_for(acquire_timeout);
                    },
                    {url_of(false), url_of(true)}};
     EXPECT_TRUE(all.wait_for_progress());
@@ -94,11 +94,11 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
 // sentinels again, so each side has its own holder. A client that requires replication gets no lock on the old master.
 TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
     timeout = 10s;  // No client is cut off, so only a busy machine could cause a timeout.
-    const mutex_options long_lease{.lease = {.ttl = 30s, .renew_every = 500ms}};
+    const mutex_options long_lease{.ttl = 30s, .renew_every = 500ms};
     auto replicated = long_lease;
     replicated.replicas = {.count = 1, .within = 50ms};
     contenders all{[&](const client& own) {
-                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(acquire_timeout);
+                       return mutex{own, "thing", {.ttl = 4s}}.try_acquire_for(acquire_timeout);
                    },
                    {url_of(false), url_of(true)}};
     EXPECT_TRUE(all.wait_for_progress());

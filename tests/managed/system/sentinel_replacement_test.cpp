@@ -78,7 +78,7 @@ TEST_F(SentinelReplacement, HoldersAndWaitersSurviveARollingUpdate) {
         seeds += (i == 0 ? "" : ",") + sentinels.back().where.text();
     }
     const auto url = "redis-sentinel://" + seeds + "/main";
-    mutex_options options{.lease = {.ttl = 60s}};
+    mutex_options options{.ttl = 60s};
     options.replicas = {.count = 1, .within = 200ms};
     const client redis{url};
     auto held = mutex{redis, "held throughout", options}.acquire();

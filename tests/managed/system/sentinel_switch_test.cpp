@@ -24,9 +24,9 @@ TEST_F(SentinelSwitch, IsDetectedByAWaiterWithoutAnyFailure) {
     redis_server another;
     client redis = checking_every(50ms);
     const client direct{pair.master().url()};
-    const auto foreign = mutex{direct, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    const auto foreign = mutex{direct, "thing", {.ttl = 60s}}.acquire();
     guard next;
-    std::jthread waiter{[&] { next = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
+    std::jthread waiter{[&] { next = mutex{redis, "thing", {.ttl = 60s}}.try_acquire_for(60s); }};
     EXPECT_TRUE(wait_for_waiter(pair.master()));
     announce_master(another);
     waiter.join();
@@ -46,7 +46,7 @@ TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
     where.command_timeout = 500ms;
     where.connect_timeout = 500ms;
     client redis{where};
-    auto held = mutex{redis, "thing", {.lease = {.ttl = 30s, .renew_every = 1s}}}.acquire();
+    auto held = mutex{redis, "thing", {.ttl = 30s, .renew_every = 1s}}.acquire();
     const auto lost = held.lost();
     pair.wait_in_sync();
     pair.stop_replication();  // promotes the replica
@@ -105,7 +105,7 @@ TEST_F(SentinelSwitch, PermissionsAreCheckedAgainOnTheNewMaster) {
     redis_server next;
     next.checked_command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     const client redis = checking_every(1ms);
-    const mutex lock{redis, "thing", {.lease = {.ttl = 60s}}};
+    const mutex lock{redis, "thing", {.ttl = 60s}};
     const auto error_code_of = [&](const std::function<void()>& operation) {
         const auto failure = thrown_by(operation);
         EXPECT_EQ(next.checked_command({"EXISTS", lock_key}).integer, 0);
@@ -121,7 +121,7 @@ TEST_F(SentinelSwitch, PermissionsAreCheckedAgainOnTheNewMaster) {
     EXPECT_TRUE(eventually(10s, [&] { return !thrown_by([&] { return lock.try_acquire(); }); }));
     // Now switch masters in the middle of a wait.
     const client direct{pair.master().url()};
-    const auto foreign = mutex{direct, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    const auto foreign = mutex{direct, "thing", {.ttl = 60s}}.acquire();
     const std::jthread switching{[&] {
         EXPECT_TRUE(wait_for_waiter(pair.master()));
         announce_master(next);

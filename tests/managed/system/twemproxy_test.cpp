@@ -71,7 +71,7 @@ TEST_F(Twemproxy, TwentyMutexesAreRenewed) {
     auto by_key = proxy->raw();
     std::vector<guard> guards;
     for (int number = 0; number < 20; ++number)
-        guards.push_back(mutex{redis, std::to_string(number), {.lease = {.ttl = 30s, .renew_every = 100ms}}}.acquire());
+        guards.push_back(mutex{redis, std::to_string(number), {.ttl = 30s, .renew_every = 100ms}}.acquire());
     EXPECT_TRUE(has_keys_on_both("lock:?"));
     const auto two_renewals_later = clock::now() + 27s + 200ms;  // the TTL minus the safety margin
     for (std::size_t number = 0; number < guards.size(); ++number) {

@@ -14,7 +14,7 @@ protected:
 // max_hold and fails is not retried after it.
 TEST_F(RenewalTiming, StopsAtMaxHold) {
     auto options = with_ttl(1500ms, 300ms);
-    options.lease.max_hold = 400ms;
+    options.max_hold = 400ms;
     const auto held = mutex{through, "thing", options}.acquire();
     const loss_watch loss{held};
     const auto end = expires_at();

@@ -14,7 +14,7 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
     const client other{server.url()};
     std::vector<guard> blockers;
     for (int i = 0; i < count; ++i)
-        blockers.push_back(mutex{other, name(i), {.lease = {.ttl = 600s}}}.acquire());
+        blockers.push_back(mutex{other, name(i), {.ttl = 600s}}.acquire());
     const auto before_waits = thread_count();
     std::vector<async::guard> held;
     for (int i = 0; i < count; ++i)

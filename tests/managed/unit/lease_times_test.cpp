@@ -111,7 +111,7 @@ TEST(LeaseTimes, ErrorForConflictingOptionsShowsBothValues) {
          {{.ttl = 500ms, .max_hold = -1ms}, {"max_hold (-1 ms)"}},
          {{.ttl = 500ms, .renew_every = -1ms}, {"renew_every (-1 ms)"}},
          {{.ttl = 30s, .renew_every = 27s}, {"renew_every (27000 ms)", "ttl - margin (27000 ms)"}},
-         {{.ttl = 30s, .renew_every = 1h, .margin = 5s}, {"renew_every (3600000 ms)", "ttl - margin (25000 ms)"}}});
+         {{.ttl = 30s, .margin = 5s, .renew_every = 1h}, {"renew_every (3600000 ms)", "ttl - margin (25000 ms)"}}});
 }
 
 TEST(LeaseTimes, AcceptsBoundaryValues) {

@@ -58,8 +58,7 @@ void block_lost_callbacks(const degraded_process& process) {
     std::vector<guard> guards;
     std::list<std::stop_callback<std::function<void()>>> callbacks;
     for (int i = 0; i < 8; ++i) {
-        const mutex lock{
-            process.load.redis(), "degraded" + std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
+        const mutex lock{process.load.redis(), "degraded" + std::to_string(i), {.ttl = 300ms, .renew_every = 0ms}};
         guards.push_back(lock.acquire());
         callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.remaining()); });
     }
@@ -68,7 +67,7 @@ void block_lost_callbacks(const degraded_process& process) {
 
 // The event handler blocks when this lock is renewed.
 void block_sink(const degraded_process& process) {
-    const auto held = mutex{process.load.redis(), "degraded", {.lease = {.ttl = 300ms}}}.acquire();
+    const auto held = mutex{process.load.redis(), "degraded", {.ttl = 300ms}}.acquire();
     is_sink_blocked = true;
     sleep_for(process.settings.failure_duration);
     is_sink_blocked = false;
@@ -102,9 +101,9 @@ guard gather_crowd(const degraded_process& process, const std::stop_token& stop)
     const auto& redis = process.load.redis();
     const auto& name = process.settings.crowded_lock;
     const auto lock_with = [&](const lease_options& lease) -> acquirable {
-        if (name == "fair") return mutex{redis, name, {.lease = lease, .fairness = fairness::strict}};
-        if (name == "shared") return shared_mutex{redis, name, {.lease = lease}};
-        return semaphore{redis, name, process.settings.limit, {.lease = lease}}.weighted(process.settings.limit);
+        if (name == "fair") return mutex{redis, name, {LEASE_FIELDS(lease), .fairness = fairness::strict}};
+        if (name == "shared") return shared_mutex{redis, name, {LEASE_FIELDS(lease)}};
+        return semaphore{redis, name, process.settings.limit, {LEASE_FIELDS(lease)}}.weighted(process.settings.limit);
     };
     process.log.write({.lock = name, .attempt = "outage"});
     auto held = lock_with({.ttl = process.settings.ttl}).acquire();

@@ -51,7 +51,7 @@ struct basic_tier_with_reading {
 struct client_tier {
     // Without renewal, a sleeping thread loses its lease as a paused process would.
     guard acquire(const std::string& item, const command_list& /*reads*/) const {
-        return mutex{redis, item, {.lease = {ttl, 0s}}}.acquire();
+        return mutex{redis, item, {.ttl = ttl, .renew_every = 0s}}.acquire();
     }
 
     client redis;

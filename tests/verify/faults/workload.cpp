@@ -27,7 +27,7 @@ workload::workload(workload_settings settings, const client_options& options) : 
     if (settings_.client % 2 == 0) lease_.renew_every = 0ms;
     if (settings_.kind == "quorum" && settings_.pace != pace::steady)
         quorum_.emplace(std::span<const client>{clients_}, "thing",
-                        quorum_options{.lease = lease_, .time_limit = settings_.time_limit});
+                        quorum_options{LEASE_FIELDS(lease_), .time_limit = settings_.time_limit});
 }
 
 tranca::connection& workload::connection_of_this_thread() const {
@@ -80,16 +80,16 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
     const bool is_steady = settings_.pace == pace::steady;
     if (kind == "mutex" || kind == "fair") {
         const auto order = kind == "fair" || (is_steady && random() % 8 == 0) ? fairness::strict : fairness::bounded;
-        return {{name}, mutex{redis(), name, {.lease = lease, .fairness = order}}};
+        return {{name}, mutex{redis(), name, {LEASE_FIELDS(lease), .fairness = order}}};
     }
     if (kind == "semaphore" || kind == "numbered") {
-        const semaphore calls{redis(), name, settings_.limit, {.lease = lease, .numbered = kind == "numbered"}};
+        const semaphore calls{redis(), name, settings_.limit, {LEASE_FIELDS(lease), .numbered = kind == "numbered"}};
         const std::int64_t permits =
             (settings_.pace == pace::dense || is_steady) && settings_.limit > 2 && random() % 8 == 0 ? 2 : 1;
         return {{name}, calls.weighted(permits), permits};
     }
     if (kind == "shared") {
-        const shared_mutex lock{redis(), name, {.lease = lease}};
+        const shared_mutex lock{redis(), name, {LEASE_FIELDS(lease)}};
         if (random() % 3 == 0) return {{name}, lock, 0, lock};
         return {{name}, lock.shared(), 0, lock, true};
     }
@@ -97,14 +97,15 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
         std::ranges::shuffle(names, random);
         names.resize(1 + random() % 2);
-        if (names.size() == 1) return {names, mutex{redis(), names.front(), {.lease = lease}}};
-        return {names, multi_mutex{redis(), std::span<const std::string>{names}, {.lease = lease}}};
+        if (names.size() == 1) return {names, mutex{redis(), names.front(), {LEASE_FIELDS(lease)}}};
+        return {names, multi_mutex{redis(), std::span<const std::string>{names}, {LEASE_FIELDS(lease)}}};
     }
     if (kind == "quorum" && quorum_) return {{name}, *quorum_};
     if (kind == "quorum")
-        return {{name},
-                quorum_mutex{
-                    std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
+        return {
+            {name},
+            quorum_mutex{
+                std::span<const client>{clients_}, name, {LEASE_FIELDS(lease), .time_limit = settings_.time_limit}}};
     if (kind == "px")
         return {{name}, share(tranca::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
     if (kind == "atomic_semaphore") {
@@ -125,11 +126,11 @@ turn workload::exclusive_turn(const lease_options& lease, const replicas& wanted
     const auto turn_on = [&](auto lock, std::int64_t permits = 0) {
         return turn{.names = {name}, .from = std::move(lock), .permits = permits, .lease = lease};
     };
-    if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease, .replicas = wanted}});
-    if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease, .replicas = wanted}});
+    if (kind == "mutex") return turn_on(mutex{redis(), name, {LEASE_FIELDS(lease), .replicas = wanted}});
+    if (kind == "shared") return turn_on(shared_mutex{redis(), name, {LEASE_FIELDS(lease), .replicas = wanted}});
     if (kind == "naive") return turn_on(share(tranca::naive_lock{connection_of_this_thread(), name}));
     if (kind == "numbered")
-        return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true, .replicas = wanted}}, 1);
+        return turn_on(semaphore{redis(), name, 1, {LEASE_FIELDS(lease), .numbered = true, .replicas = wanted}}, 1);
     if (kind == "clock_semaphore") {
         const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
         return turn_on(
@@ -139,7 +140,7 @@ turn workload::exclusive_turn(const lease_options& lease, const replicas& wanted
     if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};
     const std::vector<std::string> names{name + ".a", name + ".b"};
     return {.names = names,
-            .from = multi_mutex{redis(), std::span{names}, {.lease = lease, .replicas = wanted}},
+            .from = multi_mutex{redis(), std::span{names}, {LEASE_FIELDS(lease), .replicas = wanted}},
             .lease = lease};
 }
 

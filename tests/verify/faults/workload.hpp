@@ -35,12 +35,15 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
     }
 };
 
+#include "managed/support/lease_fields.hpp"
+
 namespace tranca::faults_test {
 
 using namespace managed;
 using managed::acquirable;
 using managed::guard;
 using managed::semaphore_options;
+using managed::detail::lease_options;
 
 /// How often the clients request a lock.
 ///

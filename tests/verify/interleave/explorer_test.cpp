@@ -29,7 +29,7 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
 
 TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
     const auto hold = [](worker& self) {
-        auto held = mutex{self.redis(), "thing", {.lease = self.lease()}}.try_acquire_for(long_wait, self.stop());
+        auto held = mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease())}}.try_acquire_for(long_wait, self.stop());
         if (!held) return;
         self.holds_until_next_request(held, {{"it"}});
         self.redis().command("DEL", "lock:thing");

@@ -6,7 +6,7 @@ namespace {
 
 using InterleavedLease = Interleaved;
 
-mutex mutex_of(worker& self) { return {self.redis(), "thing", {.lease = self.lease()}}; }
+mutex mutex_of(worker& self) { return {self.redis(), "thing", {LEASE_FIELDS(self.lease())}}; }
 void try_once(worker& self) { hold_if_free(self, mutex_of(self)); }
 void wait_for_lock(worker& self) { hold_when_free(self, mutex_of(self)); }
 
@@ -44,9 +44,7 @@ TEST_F(InterleavedLease, StartsWhenTheTicketIsRequested) {
 
 // The holder's lease ends before the waiter's next regular request.
 TEST_F(InterleavedLease, WaiterRetriesWhenTheLeaseExpires) {
-    const auto try_briefly = [](worker& self) {
-        hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}});
-    };
+    const auto try_briefly = [](worker& self) { hold_if_free(self, mutex{self.redis(), "thing", {.ttl = 1s}}); };
     expect_no_violation(lock_scenario("lease, a short TTL expires", {try_briefly, wait_for_lock}, {{action::expiry}}));
 }
 

@@ -17,8 +17,8 @@ scenario clients_for(const std::string& name, const std::vector<names>& wanted, 
                 waits ? hold_when_free(self, lock, mode::exclusive, lock_names)
                       : hold_if_free(self, lock, mode::exclusive, lock_names);
             };
-            if (lock_names.size() > 1) hold(multi_mutex{self.redis(), lock_names, {.lease = self.lease()}});
-            else hold(mutex{self.redis(), lock_names[0], {.lease = self.lease()}});
+            if (lock_names.size() > 1) hold(multi_mutex{self.redis(), lock_names, {LEASE_FIELDS(self.lease())}});
+            else hold(mutex{self.redis(), lock_names[0], {LEASE_FIELDS(self.lease())}});
         });
     result.is_free = [wanted](testing::raw_client& raw, std::size_t client, bool) {
         return std::ranges::all_of(wanted[client], [&](const auto& lock) { return raw.exists("lock:" + lock) == 0; });

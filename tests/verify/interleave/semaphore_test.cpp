@@ -7,7 +7,7 @@ namespace {
 using InterleavedSemaphore = Interleaved;
 
 semaphore the_semaphore(worker& self, std::int64_t limit, bool numbered = false) {
-    return {self.redis(), "thing", limit, {.lease = self.lease(), .numbered = numbered}};
+    return {self.redis(), "thing", limit, {LEASE_FIELDS(self.lease()), .numbered = numbered}};
 }
 body try_permit(std::int64_t limit) {
     return [limit](worker& self) { hold_if_free(self, the_semaphore(self, limit), mode::counted); };

@@ -6,7 +6,7 @@ namespace {
 
 using InterleavedSharedMutex = Interleaved;
 
-shared_mutex the_shared_mutex(worker& self) { return {self.redis(), "thing", {.lease = self.lease()}}; }
+shared_mutex the_shared_mutex(worker& self) { return {self.redis(), "thing", {LEASE_FIELDS(self.lease())}}; }
 void try_to_write(worker& self) { hold_if_free(self, the_shared_mutex(self)); }
 void try_to_read(worker& self) { hold_if_free(self, the_shared_mutex(self).shared(), mode::shared); }
 void write(worker& self) { hold_when_free(self, the_shared_mutex(self)); }

@@ -47,12 +47,12 @@ tranca::guard try_px_lock(worker& self) {
 void commit_under_px_lock(worker& self) { append_and_commit(self, try_px_lock(self)); }
 
 void commit_when_free(worker& self) {
-    const mutex lock{self.redis(), "thing", {.lease = self.lease()}};
+    const mutex lock{self.redis(), "thing", {LEASE_FIELDS(self.lease())}};
     append_and_commit(self, lock.try_acquire_for(long_wait, self.stop()));
 }
 
 void commit_under_multi_mutex(worker& self) {
-    const multi_mutex lock{self.redis(), {"other", "thing"}, {.lease = self.lease()}};
+    const multi_mutex lock{self.redis(), {"other", "thing"}, {LEASE_FIELDS(self.lease())}};
     append_and_commit(self, lock.try_acquire_for(long_wait, self.stop()));
 }
 
@@ -109,7 +109,7 @@ TEST_F(InterleavedTransaction, IsIsolatedAmongDifferentPrimitives) {
 // After an eviction and another holder, a late duplicate of an acquire restores the owner token that it carries.
 TEST_F(InterleavedTransaction, IsNotFooledByALateAcquire) {
     const auto commit_if_free = [](worker& self) {
-        auto held = mutex{self.redis(), "thing", {.lease = self.lease()}}.try_acquire();
+        auto held = mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease())}}.try_acquire();
         if (held) held.commit(request{"RPUSH", "log", log_length(self)});
     };
     // The rival acquires, writes and releases in one step, which keeps the search exhaustive.

@@ -56,13 +56,13 @@ void pause_or_rethrow(const error& failure, const client_state& client, const st
 
 }  // namespace
 
-elector::elector(const client& redis, std::string_view name, const std::string& address, const lease_options& lease)
-    : elector(elector_options{.lease = lease}, redis, name, address) {}
-
-elector::elector(const elector_options& options, const client& redis, std::string_view name, const std::string& address)
+elector::elector(const client& redis, std::string_view name, const std::string& address, const elector_options& options)
     : lock_(redis, name,
-            {.prefix = options.prefix,
-             .lease = options.lease,
+            {.ttl = options.ttl,
+             .margin = options.margin,
+             .renew_every = options.renew_every,
+             .max_hold = options.max_hold,
+             .prefix = options.prefix,
              .replicas = options.replicas,
              .label = label_or_default(address)}),
       address_(label_or_default(address)),

@@ -224,7 +224,8 @@ std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, 
         keys.emplace(main_key_for(options.prefix, name).bytes());
     if (keys.empty() || keys.size() > max_names)
         reject_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
-    lock_context context{{state_of(redis)}, {}, lease_times{options.lease}, options.replicas, options.prefix.size()};
+    lock_context context{
+        {state_of(redis)}, {}, lease_times{lease_options_in(options)}, options.replicas, options.prefix.size()};
     context.uses_fast_path_fencing = options.fairness == fairness::bounded;  // A plain SET may overtake the queue.
     context.allows_transactions = true;
     for (const auto& name : keys)

@@ -14,7 +14,7 @@ using namespace detail;
 
 std::shared_ptr<const lock> make_mutex(const client& redis, std::string_view name, const mutex_options& options,
                                        bool is_recursive) {
-    const lease_times times{options.lease};
+    const lease_times times{lease_options_in(options)};
     const bool has_fences = options.fencing == fencing::on;
     const auto fence_ttl = has_fences ? milliseconds{state_of(redis)->options().max_clock_setback} : milliseconds{0};
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), times.ttl(),

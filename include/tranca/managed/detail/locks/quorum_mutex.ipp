@@ -36,7 +36,7 @@ std::string identity_of(const endpoint& where) {
 
 // Returns the lease times with the allowance for clock drift added to the safety margin.
 lease_times times_of(const quorum_options& options) {
-    auto lease = options.lease;
+    auto lease = lease_options_in(options);
     static_cast<void>(lease_times{lease});  // Validates first, so that errors show the user's own values.
     const auto drift = options.drift.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 100) + 2ms);
     require_not_negative(drift, "drift");
@@ -66,7 +66,7 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
         identities.push_back(std::move(identity));
         context.clients.push_back(state_of(master));
     }
-    context.quorum_timeout = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
+    context.quorum_timeout = options.time_limit.value_or(std::clamp(options.ttl / 20, 1ms, 50ms));
     require_positive(context.quorum_timeout, "time_limit");
     // The mutex scripts issue no fencing tokens here, because the client proposes one token to all masters.
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),

@@ -24,7 +24,7 @@ const permit_protocol& commands_of(const acquirable& primitive) {
 std::shared_ptr<const lock> make_semaphore(const client& redis, std::string_view name, std::int64_t limit,
                                            const semaphore_options& options) {
     require_limit(limit);
-    const lease_times times{options.lease};
+    const lease_times times{lease_options_in(options)};
     permit_rules rules{.limit = limit,
                        .is_numbered = options.numbered,
                        .ttl = times.ttl(),

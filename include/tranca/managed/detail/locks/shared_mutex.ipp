@@ -12,7 +12,7 @@ namespace {
 using namespace detail;
 
 lock_context context_for(const client& redis, std::string_view name, const shared_options& options, permit_role role) {
-    const lease_times times{options.lease};
+    const lease_times times{lease_options_in(options)};
     permit_rules rules{.role = role,
                        .ttl = times.ttl(),
                        .grace_period = state_of(redis)->options().max_clock_setback,

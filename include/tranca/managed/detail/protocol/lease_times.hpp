@@ -21,6 +21,19 @@
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
+/// The fields with which the options of every primitive begin.
+struct lease_options {
+    timespan ttl{milliseconds{10'000}};
+    std::optional<timespan> margin{};
+    std::optional<timespan> renew_every{};
+    timespan max_hold{};
+};
+
+template <class Options>
+[[nodiscard]] lease_options lease_options_in(const Options& options) noexcept {
+    return {options.ttl, options.margin, options.renew_every, options.max_hold};
+}
+
 /// The validated timing settings of a lease. Immutable, and therefore thread-safe.
 class lease_times {
 public:
