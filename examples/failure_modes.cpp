@@ -39,7 +39,7 @@ void stop_here() { ::kill(::getpid(), SIGSTOP); }
 void stop_after_next_write(tranca::managed::client& redis) {
     redis.command("CLIENT", "PAUSE", 600'000, "WRITE");
     std::thread{[&redis] {
-        while (std::string{redis.command("INFO", "clients").text()}.find("blocked_clients:1") == std::string::npos)
+        while (redis.command("INFO", "clients").text().find("blocked_clients:1") == std::string::npos)
             std::this_thread::sleep_for(1ms);
         stop_here();
     }}.detach();

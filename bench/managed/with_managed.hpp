@@ -47,7 +47,7 @@ public:
     bool increment(const std::string& key) override {
         auto held = primitive_.acquire();
         try {
-            held.commit(request{"SET", key, successor(redis_.command("GET", key).text())});
+            held.commit({{"SET", key, successor(redis_.command("GET", key).text())}});
             return true;
         } catch (const lease_lost&) {
             return false;

@@ -34,10 +34,10 @@ public:
     void flush();
 
     /// Waits for the next reply and returns it.
-    tranca::reply receive();
+    reply receive();
 
     /// Sends a command, reads all outstanding replies, and returns the last one. Takes one round trip.
-    tranca::reply call(const command& arguments);
+    reply call(const command& arguments);
 
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);

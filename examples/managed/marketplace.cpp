@@ -29,14 +29,13 @@ tranca::managed::mutex offer_lock(const tranca::managed::client& redis, const st
     return {redis, market + ":" + offer};
 }
 
-int to_int(const tranca::managed::reply& value) { return value.is_nil() ? -1 : std::stoi(std::string{value.text()}); }
+int to_int(const tranca::reply& value) { return value.is_nil() ? -1 : std::stoi(value.text()); }
 
 bool list_item(tranca::managed::client& redis, const std::string& item, const std::string& seller, int price) {
     const std::string offer = item + "." + seller;
     return tranca::managed::with(offer_lock(redis, offer), [&](tranca::managed::guard& held) {
         if (redis.command("SISMEMBER", inventory_key(seller), item).integer() == 0) return false;
-        tranca::managed::request commands{"ZADD", market, price, offer};
-        held.commit(commands.add("SREM", inventory_key(seller), item));
+        held.commit({{"ZADD", market, price, offer}, {"SREM", inventory_key(seller), item}});
         return true;
     });
 }
@@ -49,10 +48,12 @@ bool buy_item(tranca::managed::client& redis, const std::string& buyer, const st
 
     const int price = to_int(redis.command("ZSCORE", market, offer));
     if (price < 0 || price > to_int(redis.command("HGET", user_key(buyer), "funds"))) return false;
-    tranca::managed::request commands{"HINCRBY", user_key(seller), "funds", price};
-    commands.add("HINCRBY", user_key(buyer), "funds", -price);
-    commands.add("SADD", inventory_key(buyer), item).add("ZREM", market, offer);
-    held.commit(commands);
+    held.commit({
+        {"HINCRBY", user_key(seller), "funds", price},
+        {"HINCRBY", user_key(buyer), "funds", -price},
+        {"SADD", inventory_key(buyer), item},
+        {"ZREM", market, offer},
+    });
     return true;
 }
 

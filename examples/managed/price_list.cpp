@@ -22,7 +22,7 @@ std::string price(tranca::managed::client& redis, const tranca::managed::shared_
     for (;;) {
         auto held = prices.shared().acquire();
         const auto cached = redis.command("GET", "example:price");
-        if (!cached.is_nil()) return std::string{cached.text()};
+        if (!cached.is_nil()) return cached.text();
 
         // No other writer can get in before a successful upgrade, so the price is then still missing. Only one reader
         // can wait for an upgrade, because two would deadlock. The others release their read locks and start over.

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 namespace {
 
 int funds(tranca::managed::client& redis, const std::string& account) {
-    return std::stoi(std::string{redis.command("GET", account).text()});
+    return std::stoi(redis.command("GET", account).text());
 }
 
 // Returns false if the funds are insufficient, or if the locks stay busy for five seconds.

@@ -42,6 +42,9 @@ struct argument : std::string {
     argument(Integer number) : std::string(std::to_string(number)) {}
 };
 
+template <class... Words>
+using if_words = std::enable_if_t<(sizeof...(Words) > 0) && (std::is_convertible_v<const Words&, argument> && ...)>;
+
 template <class Iterator, class Element>
 using if_iterator_over = std::enable_if_t<std::is_convertible_v<decltype(*std::declval<Iterator>()), Element>>;
 

@@ -47,9 +47,6 @@ class holder_store;
 /// locks and guards that use it.
 class connection {
 public:
-    /// The name of a command followed by its arguments.
-    using arguments = tranca::arguments;
-
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
     /// It reports failure by returning null or a context with `err` set, or by throwing.
     using context_factory = std::function<redisContext*()>;
@@ -107,6 +104,12 @@ public:
     ///     behind.
     /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments);
+
+    /// Runs a command that is written without braces, as in `command("INCRBY", key, 5)`.
+    template <class... Words, class = detail::if_words<Words...>>
+    reply command(const Words&... words) {
+        return command(arguments{words...});
+    }
 
     /// Runs commands atomically in one round trip, between MULTI and EXEC. Through a function or redis-plus-plus, they
     /// run as a script instead, which stops at the first error.

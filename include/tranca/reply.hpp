@@ -3,7 +3,9 @@
 /// @file
 /// Type-checked access to hiredis replies.
 
+#include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,10 +19,17 @@ inline namespace TRANCA_ABI {
 
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
 ///
-/// An accessor throws an error with errc::protocol if the reply has another type. Any number of threads may read a
-/// reply concurrently.
+/// @code
+/// connection.command("RPUSH", "queue", "desk", "lamp");
+/// for (const auto& item : connection.command("LRANGE", "queue", 0, -1)) do_work(item.text());
+/// @endcode
+///
+/// If the reply has another type than an accessor expects, that throws an error with errc::protocol, which says what
+/// has arrived instead. Any number of threads may read a reply concurrently.
 class reply {
 public:
+    class iterator;
+
     /// Takes ownership of a reply from hiredis.
     /// @throws error with errc::connection_lost if `received` is null, which is how hiredis reports a failure.
     explicit reply(redisReply* received);
@@ -50,15 +59,56 @@ public:
     /// Returns an element of an array. The element may outlive this object.
     [[nodiscard]] reply operator[](std::size_t index) const;
 
+    /// Returns an iterator to the first element of an array. Nil counts as an empty array, and any other reply throws.
+    [[nodiscard]] iterator begin() const;
+
+    /// Returns the iterator after the last element.
+    [[nodiscard]] iterator end() const noexcept;
+
     /// Returns the underlying hiredis object.
     [[nodiscard]] const redisReply& native_handle() const noexcept { return *reply_; }
 
 private:
     reply(const reply& array, const redisReply* element) noexcept : reply_(array.reply_, element) {}
 
-    static void expect(bool has_type, const char* type);
+    [[noreturn]] void reject(const std::string& expected) const;
 
     std::shared_ptr<const redisReply> reply_;
+};
+
+/// An input iterator over the elements of an array, which keeps that array alive.
+class reply::iterator {
+public:
+    /// @cond INTERNAL
+    using iterator_category = std::input_iterator_tag;
+    using value_type = reply;
+    using difference_type = std::ptrdiff_t;
+    using pointer = void;
+    using reference = reply;
+
+    iterator() = default;
+
+    reply operator*() const { return reply{array_}[index_]; }
+
+    iterator& operator++() noexcept {
+        ++index_;
+        return *this;
+    }
+
+    iterator operator++(int) noexcept { return {array_, index_++}; }
+
+    bool operator==(const iterator& other) const noexcept { return index_ == other.index_; }
+    bool operator!=(const iterator& other) const noexcept { return index_ != other.index_; }
+    /// @endcond
+
+private:
+    friend class reply;
+
+    iterator(std::shared_ptr<const redisReply> array, std::size_t index) noexcept
+        : array_(std::move(array)), index_(index) {}
+
+    std::shared_ptr<const redisReply> array_;
+    std::size_t index_ = 0;
 };
 
 }  // namespace TRANCA_ABI

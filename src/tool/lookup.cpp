@@ -159,10 +159,10 @@ std::set<endpoint::address> cluster_masters(client& redis) {
     const auto ranges = redis.command("CLUSTER", "SLOTS");
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         const auto master = ranges[i][2];
-        const auto host = master[0].is_nil() ? std::string_view{} : master[0].text();
+        const auto host = master[0].is_nil() ? std::string{} : master[0].text();
         const bool is_unknown = host.empty() || host == "?";  // Then the host of the node that replied is used.
-        masters.insert({.host = is_unknown ? redis.server().host : std::string{host},
-                        .port = static_cast<std::uint16_t>(master[1].integer())});
+        masters.insert(
+            {.host = is_unknown ? redis.server().host : host, .port = static_cast<std::uint16_t>(master[1].integer())});
     }
     return masters;
 }

@@ -218,7 +218,7 @@ protected:
 TEST_F(CommandFunction, MayReturnAnyPointerToAReply) {
     const auto context = plain_context(server.tcp());
     const auto untyped = [&](const auto&, auto) { return ::redisCommand(context.get(), "PING"); };
-    const auto plain = [&](const connection::arguments& command, auto key) {
+    const auto plain = [&](const arguments& command, auto key) {
         return static_cast<redisReply*>(untyped(command, key));
     };
     const auto smart = [&](const auto& command, auto key) {

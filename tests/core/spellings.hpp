@@ -40,7 +40,9 @@ void expect_each_list_spelling_to_work(Guard held) {
     EXPECT_EQ(held.commit({{"DECRBY", "n", std::size_t{70}}})[0].integer(), 2'000);
 }
 
-inline void expect_each_spelling_to_work(tranca::connection& redis) {
+/// Calls command() and transaction() on a connection or a managed client with each spelling.
+template <class Connection>
+void expect_each_command_spelling_to_work(Connection& redis) {
     const std::vector<std::string> strings{"INCR", "k"};
     arguments appended{"INCRBY"};
     appended.push_back("k"sv);
@@ -50,14 +52,23 @@ inline void expect_each_spelling_to_work(tranca::connection& redis) {
     EXPECT_EQ(redis.command(strings).integer(), 3);
     EXPECT_EQ(redis.command({strings.begin(), strings.end()}).integer(), 4);
     EXPECT_EQ(redis.command(appended).integer(), 14);
-    EXPECT_EQ(redis.pipeline({{"INCR", "k"}}).at(0).integer(), 15);
+    EXPECT_EQ(redis.command("INCR", "k").integer(), 15);
     EXPECT_EQ(redis.transaction({{"INCR", "k"}})[0].integer(), 16);
     struct string_class {
         operator std::string_view() const { return "k"; }
     };
     EXPECT_EQ(redis.command({"INCR", string_class{}}).integer(), 17);
+    EXPECT_EQ(redis.command("INCRBY"sv, "k"s, 3).integer(), 20);
+    EXPECT_EQ(redis.command("PING").text(), "PONG");
+    EXPECT_EQ(redis.command({"PING"}).text(), "PONG");
     const char* const unset = nullptr;
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({"GET", unset}); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command("GET", unset); }));
+}
+
+inline void expect_each_spelling_to_work(tranca::connection& redis) {
+    expect_each_command_spelling_to_work(redis);
+    EXPECT_EQ(redis.pipeline({{"INCR", "k"}}).at(0).integer(), 21);
     expect_each_list_spelling_to_work(px_lock{redis, "thing"}.acquire());
 }
 

@@ -105,7 +105,7 @@ void notification() {
     held.release();
     REQUIRE(waiter.wait_for(1'500ms) == std::future_status::ready);
     REQUIRE(is_held(waiter.get()));
-    REQUIRE(redis.command("INFO", "commandstats").text().find("cmdstat_publish") != std::string_view::npos);
+    REQUIRE(redis.command("INFO", "commandstats").text().find("cmdstat_publish") != std::string::npos);
 }
 
 void deadline() {

@@ -3,7 +3,9 @@
 /// @file
 /// The Redis client that all locks and semaphores of the client tier use.
 
+#include <tranca/arguments.hpp>
 #include <tranca/managed/detail/config.hpp>
+#include <tranca/reply.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -159,29 +161,25 @@ public:
     ///
     /// In a Cluster, the first key selects the node, and a command without a key goes to the node of hash slot 0.
     ///
-    /// @param arguments The name of the command, followed by its arguments.
+    /// @param name_and_arguments The command, as in `{"INCRBY", key, 5}`.
     /// @return the reply.
     /// @throws error for an error reply or a failed connection; `in_doubt()` tells whether the command may have run.
     ///         Commands that change the state of a connection, such as SELECT, MULTI, WATCH and SUBSCRIBE, are rejected
     ///         with errc::invalid_argument before anything is sent.
-    template <request_argument... Arguments>
-    reply command(const Arguments&... arguments) {
-        return run(request{arguments...});
-    }
+    reply command(const arguments& name_and_arguments);
 
-    /// Runs a prepared request in the same way as command().
-    ///
-    /// @param command A request with exactly one command.
-    /// @return the reply.
-    /// @throws error as command() does, or with errc::invalid_argument for any other number of commands.
-    reply run(const request& command);
+    /// Runs a command that is written without braces, as in `command("INCRBY", key, 5)`.
+    template <class... Words, class = detail::if_words<Words...>>
+    reply command(const Words&... words) {
+        return command(arguments{words...});
+    }
 
     /// Runs commands atomically between MULTI and EXEC, in one round trip.
     ///
     /// @param commands The commands to run. In a Cluster, all their keys must be in the same hash slot.
     /// @return an array with one reply per command.
     /// @throws error as command() does. If one command fails during EXEC, the others still run and in_doubt() is true.
-    reply transaction(const request& commands);
+    reply transaction(const command_list& commands);
 
     /// Returns the endpoint with which the client was created.
     [[nodiscard]] const endpoint& where() const noexcept;

@@ -3,7 +3,9 @@
 /// @file
 /// The RAII guard of the client tier.
 
+#include <tranca/arguments.hpp>
 #include <tranca/managed/detail/config.hpp>
+#include <tranca/reply.hpp>
 
 #include <atomic>
 #include <cstdint>
@@ -15,7 +17,6 @@
 #include <string_view>
 #include <utility>
 
-#include <tranca/managed/key.hpp>
 #include <tranca/managed/options.hpp>
 #include <tranca/release_result.hpp>
 
@@ -154,7 +155,7 @@ public:
     /// @throws error with the index of a command that fails. The lock stays held, and in_doubt() is true unless that is
     ///     the first command.
     /// @throws error if Redis is unavailable. If in_doubt() is true, the commands may have run and the guard is false.
-    reply transaction(const request& commands);
+    reply transaction(const command_list& commands);
 
     /// Runs commands as transaction() does, and releases the lock if all of them succeed.
     ///
@@ -171,7 +172,7 @@ public:
     /// @param commands The commands, as for transaction().
     /// @return an array with one reply per command.
     /// @throws error as transaction() does. The destructor then releases the lock if necessary.
-    reply commit(const request& commands);
+    reply commit(const command_list& commands);
 
     /// Releases the lock in at most one round trip and within endpoint::command_timeout.
     ///

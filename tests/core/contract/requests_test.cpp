@@ -60,7 +60,7 @@ TEST_P(Requests, GiveEachThreadItsOwnReplies) {
 }
 
 TEST_P(Requests, CommitAListThatWasBuiltInALoop) {
-    std::vector<connection::arguments> writes;
+    std::vector<arguments> writes;
     const std::string prefix = "a prefix that is too long for a short string:";
     for (int item = 1; item <= 3; ++item)
         writes.push_back({"INCRBY", prefix + std::to_string(item), item * 10});

@@ -147,7 +147,7 @@ TEST_P(LongerLease, IsNotShortenedByARenewalOrARetriedAcquire) {
     const auto& commands = dynamic_cast<const protocol&>(lease_of(held)->context().commands_of());
     const auto send = [&](const request& command) {
         for (auto& connected : redis)
-            connected.run(script::with_text(command));
+            send_request(connected, command);
     };
     drain(redis);
     send(commands.extend(lease_of(held)->holder(), 1h));

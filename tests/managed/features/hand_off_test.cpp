@@ -102,7 +102,7 @@ TEST_P(HandOff, DelayedRequestsOfTheFirstHolderHaveNoEffect) {
     const auto send_all_again = [&] {
         for (const auto& late : proxy.commands())
             raw.command(late.arguments);
-        redis.run(script::with_text(release));
+        send_request(redis, release);
     };
     send_all_again();
     EXPECT_THAT(lock_on(worker).inspect().remaining(), AllOf(::testing::Gt(59min), ::testing::Le(1h)));

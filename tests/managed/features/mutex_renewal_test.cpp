@@ -110,8 +110,8 @@ TEST_F(Renewal, BatchRenewsOwnedLocksAndShortensNone) {
     raw.set("taken", "c-other", 5s);
     raw.set("longer", "d-label", 1h);
     raw.set("endless", "e-label");
-    const auto results = redis.run(script::with_text(
-        scripts::mutex_extend.call(keys, 60'000ms, "a-label", "b-label", "c-label", "d-label", "e-label")));
+    const auto results = send_request(
+        redis, scripts::mutex_extend.call(keys, 60'000ms, "a-label", "b-label", "c-label", "d-label", "e-label"));
     std::vector<std::int64_t> numbers;
     for (std::size_t i = 0; i < results.size(); ++i)
         numbers.push_back(results[i].integer());

@@ -232,7 +232,7 @@ private:
     }
 
     void use_guard(actor& self) {
-        if (pick(has_transactions() ? 3 : 12) == 0) return write(self.held, request{"INCR", "writes"}, self.is_evicted);
+        if (pick(has_transactions() ? 3 : 12) == 0) return write(self.held, self.is_evicted);
         const auto chosen = pick(is("mutex") || has_permits() ? 10 : 7);
         note(std::array{"release", "release_in_background", "extend", "extend(1h)", "sleep", "destroy", "release_after",
                         "hand_off"}[std::min<std::size_t>(chosen, 7)]);
@@ -251,7 +251,8 @@ private:
         }
     }
 
-    void write(auto& held, const auto& increment, bool is_evicted) {
+    void write(auto& held, bool is_evicted) {
+        const command_list increment{{"INCR", "writes"}};
         const bool releases = pick(2) == 0;
         note(releases ? "commit" : "transaction");
         const auto send = [&] { return releases ? held.commit(increment) : held.transaction(increment); };
@@ -284,7 +285,7 @@ private:
         if (pick(3) == 0) evict_all();
         is_faulty_ = pick(3) == 0;
         if (is_faulty_) self.links.front().swallow_reply();
-        write(held, std::vector<tranca::connection::arguments>{{"INCR", "writes"}}, self.is_evicted);
+        write(held, self.is_evicted);
     }
 
     // A failover may lose the extension, which this imitates on the servers. The next renewal must restore it.

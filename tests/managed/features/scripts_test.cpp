@@ -182,8 +182,8 @@ TEST_F(SemaphoreScripts, KeepAnAdmittedWaiterIfTheyFailAfterward) {
     const auto user = user_without(server, {"zrank"});
     client limited{user.url()};
     EXPECT_TRUE(fails_with(errc::no_permission, [&] {
-        return limited.run(scripts::semaphore_acquire.call({"lock", "queue", "tickets", "state"}, c + "|1|x", grace, 2,
-                                                           ttl, stamp, no_channel));
+        return send_request(limited, scripts::semaphore_acquire.call({"lock", "queue", "tickets", "state"}, c + "|1|x",
+                                                                     grace, 2, ttl, stamp, no_channel));
     }));
     EXPECT_THAT(raw.pttl("lock"), slightly_below(9'001));
 }

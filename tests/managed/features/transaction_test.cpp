@@ -199,12 +199,12 @@ TYPED_TEST(GuardTransaction, SendsNothingInAForkedChild) {
 
 class MutexTransaction : public mutex_fixture {
 protected:
-    MutexTransaction() { lock.acquire().commit(request{"PING"}); }
+    MutexTransaction() { lock.acquire().commit({{"PING"}}); }
 
     tcp_proxy proxy{server.tcp()};
     client proxied{proxy.url(), {.on_event = *events}};
     const mutex lock{proxied, "thing"};
-    const request increment{"INCR", "a"};
+    const command_list increment{{"INCR", "a"}};
 };
 
 TEST_F(MutexTransaction, IsRejectedByOtherGuards) {

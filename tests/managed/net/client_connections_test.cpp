@@ -253,11 +253,11 @@ TEST_F(ClientConnections, ReportsMaxClientsAndRecovers) {
 
 TEST_F(ClientConnections, DropsAConnectionToADemotedServer) {
     client redis{server.url()};
-    for (const auto& write : {request{"SET", "a", "1"}, request{"EVAL", "return redis.call('SET', 'a', 1)", 0}}) {
+    for (const auto& write : command_list{{"SET", "a", "1"}, {"EVAL", "return redis.call('SET', 'a', 1)", 0}}) {
         const auto id = id_of(redis);
         {
             const fault replica = demoted(server);
-            EXPECT_EQ(error_of([&] { return redis.run(write); }).code(), errc::read_only);
+            EXPECT_EQ(error_of([&] { return redis.command(write); }).code(), errc::read_only);
         }
         EXPECT_NE(id_of(redis), id);
     }

@@ -133,7 +133,7 @@ TEST(ErrorMessage, OmitsSecretsEchoedByServer) {
     client redis{empty_server().url()};
     for (const auto& command : {request{"NONSENSE", "lock:a", owner, password},
                                 request{"CLIENT", "NONSENSE", password, owner}, request{"EVAL", "no Lua", 0, owner}}) {
-        const std::string message = error_of([&] { return redis.run(command); }).what();
+        const std::string message = error_of([&] { return send_request(redis, command); }).what();
         EXPECT_THAT(message, Not(HasSubstr(password)));
         EXPECT_THAT(message, Not(HasSubstr(std::string{owner.text()})));
     }

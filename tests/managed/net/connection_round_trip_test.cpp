@@ -20,10 +20,10 @@ protected:
 // The server rejects the request and closes the connection while most of the argument is still in flight.
 TEST_F(ConnectionRoundTrip, OversizedRequestIsAnError) {
     redis_server limited{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
-    const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
+    const arguments large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
         client sender{limited.url() + "?command_timeout=20s"};
-        const auto failure = error_of([&] { return sender.run(large); });
+        const auto failure = error_of([&] { return sender.command(large); });
         EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
         EXPECT_TRUE(eventually(generous_timeout, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
     }
@@ -81,26 +81,26 @@ TEST_F(ConnectionRoundTrip, PipelineReturnsErrorsAtTheirPositions) {
     EXPECT_TRUE(redis.round_trip(request{}).empty());
 }
 
-// A second reply would be mistaken for the reply to the next command.
-TEST_F(ConnectionRoundTrip, RunRequiresExactlyOneCommand) {
-    for (const auto& wrong : {request{"SET", "a", "1"}.add("GET", "a"), request{}})
-        EXPECT_EQ(error_of([&] { return user.run(wrong); }).code(), errc::invalid_argument);
+// The server would not reply to it.
+TEST_F(ConnectionRoundTrip, RejectsAnEmptyCommand) {
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return user.command(arguments{}); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return user.transaction({{"SET", "a", "1"}, arguments{}}); }));
     EXPECT_EQ(raw.exists("a"), 0);
     EXPECT_EQ(user.command("PING").text(), "PONG");
 }
 
 TEST_F(ConnectionRoundTrip, TransactionReturnsExecReply) {
-    EXPECT_EQ(user.transaction(request{"SET", "a", "1"}.add("INCR", "a"))[1].integer(), 2);
-    EXPECT_EQ(user.transaction(request{}).size(), 0U);
+    EXPECT_EQ(user.transaction({{"SET", "a", "1"}, {"INCR", "a"}})[1].integer(), 2);
+    EXPECT_EQ(user.transaction({}).size(), 0U);
 }
 
 TEST_F(ConnectionRoundTrip, TransactionErrorNamesFailedCommand) {
     raw.set("text", "x");
-    const auto queued = error_of([&] { return user.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
+    const auto queued = error_of([&] { return user.transaction({{"SET", "a", "1"}, {"NONSENSE", "b"}}); });
     EXPECT_EQ(queued.code(), errc::server);
     EXPECT_THAT(queued.text(), HasSubstr("NONSENSE \"b\""));
     EXPECT_EQ(raw.exists("a"), 0);
-    const auto run = error_of([&] { return user.transaction(request{"SET", "a", "1"}.add("LPUSH", "text", "y")); });
+    const auto run = error_of([&] { return user.transaction({{"SET", "a", "1"}, {"LPUSH", "text", "y"}}); });
     EXPECT_EQ(run.code(), errc::wrong_type);
     EXPECT_THAT(run.text(), HasSubstr("LPUSH \"text\""));
     EXPECT_EQ(raw.get("a"), "1");
@@ -110,7 +110,7 @@ TEST_F(ConnectionRoundTrip, CanQueueRequestsAndReadTheRepliesLater) {
     redis.queue(request{"SET", "a", "1"});
     redis.queue(request{"BLPOP", "list", 0});
     EXPECT_TRUE(redis.flush());
-    std::vector<reply> replies;
+    std::vector<owned_reply> replies;
     const auto has_replies = [&](std::size_t count) {
         redis.read_available();
         while (auto received = redis.next_reply())

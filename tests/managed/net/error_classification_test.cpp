@@ -201,7 +201,7 @@ TEST_P(ErrorClassification, InTheBasicTier) {
 TEST_P(ErrorClassification, InTheClientTier) {
     client redis{url};
     check(mutex{redis, "thing"}, [&](const operation& commands) {
-        if (commands.size() == 1) redis.run(commands);
+        if (commands.size() == 1) redis.command(commands.front());
         else redis.transaction(commands);
     });
 }

@@ -136,7 +136,7 @@ TEST_F(Tls, TransfersLargeFragmentedMessagesDespiteSignals) {
     EXPECT_EQ(redis.round_trip(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
     proxy.pass();
     client pipelined{redis.where()};
-    EXPECT_TRUE(pipelined.command("SET", "large", large).is_ok());
+    EXPECT_TRUE(pipelined.command("SET", "large", large).succeeded());
     EXPECT_TRUE(pipelined.command("GET", "large").text() == large);
 }
 

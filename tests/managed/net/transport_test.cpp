@@ -251,8 +251,7 @@ TEST_F(Transport, RejectsCommandsThatChangeTheConnectionBeforeSendingThem) {
     for (const auto* const command :
          {"WATCH", "multi", "EXEC", "DISCARD", "SELECT", "AUTH", "SUBSCRIBE", "UNSUBSCRIBE"}) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, command, [&] { return redis.command(command, "1"); }));
-        EXPECT_TRUE(
-            fails_with(errc::invalid_argument, [&] { return redis.transaction(request{"PING"}.add(command)); }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.transaction({{"PING"}, {command}}); }));
     }
     EXPECT_EQ(proxy.connections_seen(), 0U);
 }

@@ -3,6 +3,7 @@
 
 #include <tranca/managed.hpp>
 #include <tranca/managed/detail/protocol/key.hpp>
+#include <tranca/managed/detail/protocol/script.hpp>
 
 #include "managed/support/lease_fields.hpp"
 #include "managed/support/names.hpp"
@@ -10,6 +11,12 @@
 #include "support/sentinel_set.hpp"
 
 namespace tranca::testing {
+
+/// Sends the one command of an internal request, such as a call of a script, through the public interface.
+inline reply send_request(client& redis, const request& command) {
+    const auto with_script_text = script::with_text(command);
+    return redis.command(split_commands(with_script_text).at(0));
+}
 
 // The fencing key of a mutex named "thing".
 inline const std::string fence_key = detail::helper_key(lock_key, "fences");

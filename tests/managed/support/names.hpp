@@ -20,7 +20,6 @@ namespace os = managed::detail::os;
 
 using managed::acquirable;
 using managed::guard;
-using managed::reply;
 using managed::semaphore_options;
 using managed::detail::connection;
 

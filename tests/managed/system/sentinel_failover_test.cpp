@@ -79,7 +79,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
 TEST_P(SentinelFailover, CommitWritesOnlyIfTheNewMasterHasTheLock) {
     client redis{url};
     const mutex_options options{.ttl = 180s, .renew_every = 0s};
-    const request increment{"INCR", "count"};
+    const command_list increment{{"INCR", "count"}};
     auto held = mutex{redis, "thing", options}.acquire();
     auto unreplicated = mutex{redis, "forgotten", options}.acquire();
     held.transaction(increment);  // Leaves a connection to the old master in the pool.

@@ -37,7 +37,7 @@ protected:
     step exchange(const std::vector<std::string>& replies, clock::duration round_trip = 1ms) {
         send_request();
         now += round_trip;
-        std::vector<reply> parsed;
+        std::vector<owned_reply> parsed;
         for (const auto& bytes : replies)
             parsed.push_back(parse_reply(bytes));
         return machine->on_replies(parsed, sent, now);

@@ -31,7 +31,7 @@ std::span<const named_primitive> primitives_under_test() {
 std::string result_of_attempt(const named_primitive& tested, bool is_plain, const std::string& bytes) {
     const auto& lock = dynamic_cast<const protocol&>(lock_of(tested.primitive)->context().commands_of());
     static const auto owner = token::generate();
-    std::vector<reply> replies;
+    std::vector<owned_reply> replies;
     const auto commands = is_plain ? lock.acquire_fast(owner) : lock.acquire(owner, ticket{});
     for (auto i = commands.size(); i > 0; --i)
         replies.push_back(parse_reply(bytes));

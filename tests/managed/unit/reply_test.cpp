@@ -6,7 +6,7 @@ namespace {
 
 using kind = reply_view::kind;
 
-static_assert(!std::is_copy_constructible_v<reply> && std::is_nothrow_move_constructible_v<reply>);
+static_assert(!std::is_copy_constructible_v<owned_reply> && std::is_nothrow_move_constructible_v<owned_reply>);
 static_assert(std::is_trivially_copyable_v<reply_view>);
 
 /// Formats a reply as "nil", "7", "'text'", "+status", "-error" or "[element element ]". Also checks that the accessors
@@ -101,7 +101,7 @@ TEST(Reply, HoldsLargeStringsAndArrays) {
 TEST(Reply, MoveKeepsViewsValid) {
     auto first = parse_reply("$5\r\nhello\r\n");
     const auto text = first.text();
-    const reply second = std::move(first);
+    const owned_reply second = std::move(first);
     EXPECT_EQ(second.text().data(), text.data());
 }
 
@@ -130,7 +130,8 @@ TEST(Reply, RejectsInvalidTruncatedOrTrailingBytes) {
 TEST(Reply, RvalueAccessorsReturnOwningValues) {
     const auto text = parse_reply("*1\r\n*1\r\n$1\r\na\r\n")[0][0].text();
     const auto element = parse_reply("*2\r\n:1\r\n$1\r\nb\r\n")[1];
-    static_assert(std::same_as<decltype(text), const std::string> && std::same_as<decltype(element), const reply>);
+    static_assert(std::same_as<decltype(text), const std::string> &&
+                  std::same_as<decltype(element), const owned_reply>);
     EXPECT_EQ(text, "a");
     EXPECT_EQ(element.text(), "b");
 }

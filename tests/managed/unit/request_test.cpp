@@ -75,18 +75,6 @@ TEST(Request, WithAskingPrefixesEveryCommand) {
     EXPECT_EQ(with_asking(request{}).size(), 0U);
 }
 
-TEST(Request, DetectsCommandsThatChangeConnectionState) {
-    for (const auto* name : {"SELECT", "select", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
-                             "SSUBSCRIBE", "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"})
-        EXPECT_TRUE((changes_connection(request{name, "x"}))) << name;
-    for (const auto* name : {"SETNAME", "setname", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"})
-        EXPECT_TRUE((changes_connection(request{"CLIENT", name, "x"}))) << name;
-    EXPECT_TRUE((changes_connection(request{"SCRIPT", "DEBUG", "YES"})));
-    for (const auto& other : {request{}, request{"PING"}, request{"SET", "SELECT", "MULTI"}, request{"SELECTED"},
-                              request{""}, request{"CLIENT"}, request{"CLIENT", "KILL", "SETNAME"}})
-        EXPECT_FALSE(changes_connection(other)) << other.describe();
-}
-
 struct described {
     request command;
     std::string first_key;

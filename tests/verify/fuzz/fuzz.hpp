@@ -17,6 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 namespace tranca::fuzz {
 
 using namespace managed;
+using namespace managed::detail;
 namespace detail = managed::detail;
 
 inline void require(bool holds, const char* what) {

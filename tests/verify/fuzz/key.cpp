@@ -12,8 +12,6 @@
 namespace tranca::fuzz {
 namespace {
 
-using namespace detail;
-
 // These two functions are an independent implementation of the Redis Cluster specification.
 std::string_view reference_tag(std::string_view name) {
     for (std::size_t open = 0; open < name.size(); ++open) {

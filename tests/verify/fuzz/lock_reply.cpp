@@ -9,11 +9,9 @@ namespace tranca::fuzz {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace detail;
-
 // Every command gets the same reply, and the fuzzer is left to discover which replies are meaningful.
-std::vector<reply> replies_to(const request& commands, std::string_view bytes) {
-    std::vector<reply> replies;
+std::vector<owned_reply> replies_to(const request& commands, std::string_view bytes) {
+    std::vector<owned_reply> replies;
     while (replies.size() < commands.size())
         replies.push_back(tranca::detail::parse_reply(bytes));
     return replies;

@@ -10,15 +10,13 @@ namespace tranca::fuzz {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace detail;
-
 // The notifications in the corpus carry the stamp of a request sent at this time.
 constexpr clock::time_point requested_at{1'000s};
 
 void notify_waiter(const target& lock, const notification& received) {
     acquisition machine{lock.commands(), lock.times(), received.owner, false, requested_at + 1h, requested_at};
     static_cast<void>(machine.next_request("channel", requested_at));
-    std::vector<reply> busy_replies;
+    std::vector<owned_reply> busy_replies;
     busy_replies.push_back(tranca::detail::parse_reply("*3\r\n:5000\r\n:1\r\n:-1\r\n"));
     static_cast<void>(machine.on_replies(busy_replies, requested_at, requested_at + 1ms));
 

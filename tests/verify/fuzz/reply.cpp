@@ -1,7 +1,7 @@
 // Fuzzes the reply parser and the accessors of a reply, which must either succeed or fail with errc::protocol.
 #include <tranca/managed/detail/protocol/failure.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
 #include <tranca/managed/detail/topology/slot_map.hpp>
-#include <tranca/managed/key.hpp>
 
 #include <tranca/managed/detail/net/connection.hpp>
 

@@ -15,8 +15,6 @@ namespace tranca::fuzz {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace detail;
-
 // Listens on a Unix socket, so that the fuzz target can play the server's side of a connection.
 class peer {
 public:

@@ -9,12 +9,6 @@ namespace {
 
 using InterleavedTransaction = Interleaved;
 
-request append_command(const guard&, const std::string& entry) { return request{"RPUSH", "log", entry}; }
-
-std::vector<tranca::connection::arguments> append_command(const tranca::guard&, const std::string& entry) {
-    return {{"RPUSH", "log", entry}};
-}
-
 // Calls `write` with a new entry, and checks that its outcome tells the truth.
 void append_at(worker& self, std::int64_t index, const std::function<void(const std::string&)>& write) {
     const auto entry = std::to_string(index) + self.letter();
@@ -36,8 +30,8 @@ std::int64_t log_length(worker& self) {
 void append_and_commit(worker& self, auto held) {
     if (held.empty()) return self.record_busy();
     const auto length = log_length(self);
-    append_at(self, length, [&](const std::string& entry) { held.transaction(append_command(held, entry)); });
-    append_at(self, length + 1, [&](const std::string& entry) { held.commit(append_command(held, entry)); });
+    append_at(self, length, [&](const std::string& entry) { held.transaction({{"RPUSH", "log", entry}}); });
+    append_at(self, length + 1, [&](const std::string& entry) { held.commit({{"RPUSH", "log", entry}}); });
 }
 
 tranca::guard try_px_lock(worker& self) {
@@ -110,7 +104,7 @@ TEST_F(InterleavedTransaction, IsIsolatedAmongDifferentPrimitives) {
 TEST_F(InterleavedTransaction, IsNotFooledByALateAcquire) {
     const auto commit_if_free = [](worker& self) {
         auto held = mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease())}}.try_acquire();
-        if (held) held.commit(request{"RPUSH", "log", log_length(self)});
+        if (held) held.commit({{"RPUSH", "log", log_length(self)}});
     };
     // The rival acquires, writes and releases in one step, which keeps the search exhaustive.
     const auto write_if_free = [](worker& self) {

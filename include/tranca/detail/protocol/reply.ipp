@@ -2,10 +2,35 @@
 
 #include <tranca/reply.hpp>
 
+#include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
+
+namespace detail {
+
+/// Returns true for an array, and for a RESP3 map or set, which hiredis stores in the same way.
+[[nodiscard]] inline bool is_array(const redisReply& received) noexcept {
+#if HIREDIS_MAJOR >= 1
+    if (received.type == REDIS_REPLY_MAP || received.type == REDIS_REPLY_SET) return true;
+#endif
+    return received.type == REDIS_REPLY_ARRAY;
+}
+
+/// Describes a reply for a message. The contents of a string are left out, because they may be secret.
+[[nodiscard]] inline std::string describe(const redisReply& received) {
+    if (is_array(received)) return "an array of size " + std::to_string(received.elements);
+    switch (received.type) {
+    case REDIS_REPLY_NIL: return "nil";
+    case REDIS_REPLY_INTEGER: return "the integer " + std::to_string(received.integer);
+    case REDIS_REPLY_STATUS: return "the status " + printable({received.str, received.len});
+    case REDIS_REPLY_ERROR: return "the error " + error_from_reply({received.str, received.len}).text();
+    default: return received.str != nullptr ? "a string" : "a RESP3 value";
+    }
+}
+
+}  // namespace detail
 
 TRANCA_INLINE reply::reply(redisReply* received) : reply(std::shared_ptr<redisReply>{received, ::freeReplyObject}) {}
 
@@ -20,29 +45,37 @@ TRANCA_INLINE bool reply::is_error() const noexcept { return reply_->type == RED
 TRANCA_INLINE bool reply::succeeded() const {
     if (is_nil()) return false;
     if (reply_->type == REDIS_REPLY_STATUS && text() == "OK") return true;
-    expect(reply_->type == REDIS_REPLY_INTEGER && (integer() == 0 || integer() == 1), "OK, nil, 1 or 0");
+    const bool is_flag = reply_->type == REDIS_REPLY_INTEGER && (integer() == 0 || integer() == 1);
+    if (!is_flag) reject("OK, nil, 1 or 0");
     return integer() == 1;
 }
 
 TRANCA_INLINE std::int64_t reply::integer() const {
-    expect(reply_->type == REDIS_REPLY_INTEGER, "an integer");
+    if (reply_->type != REDIS_REPLY_INTEGER) reject("an integer");
     return reply_->integer;
 }
 
 TRANCA_INLINE std::string reply::text() const {
-    expect(reply_->str != nullptr, "a string");
+    if (reply_->str == nullptr) reject("a string");
     return {reply_->str, reply_->len};
 }
 
 TRANCA_INLINE std::size_t reply::size() const noexcept { return reply_->elements; }
 
 TRANCA_INLINE reply reply::operator[](std::size_t index) const {
-    expect(index < size(), "an array with more elements");
+    if (index >= size()) reject("an array with an element at index " + std::to_string(index));
     return reply{*this, reply_->element[index]};
 }
 
-TRANCA_INLINE void reply::expect(bool has_type, const char* type) {
-    if (!has_type) throw error(errc::protocol, std::string{"expected "} + type);
+TRANCA_INLINE reply::iterator reply::begin() const {
+    if (!detail::is_array(*reply_) && !is_nil()) reject("an array");
+    return {reply_, 0};
+}
+
+TRANCA_INLINE reply::iterator reply::end() const noexcept { return {reply_, size()}; }
+
+TRANCA_INLINE void reply::reject(const std::string& expected) const {
+    throw error(errc::protocol, "expected " + expected + ", but got " + detail::describe(*reply_));
 }
 
 }  // namespace TRANCA_ABI

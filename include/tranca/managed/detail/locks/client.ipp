@@ -30,22 +30,24 @@ client::~client() {
     if (state_) state_->close();
 }
 
-// The next command may use another connection, so state such as WATCH would silently have no effect.
-static void require_stateless(const request& commands) {
-    if (detail::changes_connection(commands))
+// Rejects commands such as WATCH, which would silently have no effect because the next one may use another connection.
+static void add_stateless(detail::request& commands, const arguments& command) {
+    const auto words = detail::words_of(command);
+    commands.add_all(words);
+    if (detail::changes_state(words))
         detail::reject_argument(
             "{}: commands that change the state of a connection are not supported; use transaction(), a script, or the "
             "options of the URL",
-            commands.describe());
+            commands.describe(commands.size() - 1));
 }
 
-static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const request& commands) {
+static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const detail::request& commands) {
     const auto answered = detail::run_at_most_once(state, commands, detail::script_author::application);
     const auto replies = answered->replies();
     const auto failure = answered->failure();
-    if (!failure) return std::move(replies.back());
+    if (!failure) return std::move(replies.back()).share();
     // An error inside the reply to EXEC comes from Redis itself, whatever its wording.
-    const auto failed = std::ranges::find_if(replies, &reply::is_error);
+    const auto failed = std::ranges::find_if(replies, &detail::owned_reply::is_error);
     const auto text = failed == replies.end() ? std::string_view{} : failed->text();
     const auto name = detail::split_commands(commands).front().front();
     const bool is_partial =
@@ -53,16 +55,17 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
     throw detail::in_doubt_if(detail::for_application(*failure, text), is_partial);
 }
 
-reply client::run(const request& command) {
-    if (command.size() != 1)
-        detail::reject_argument("{}: expected one command, but got {}", command.describe(), command.size());
-    require_stateless(command);
-    return run_for_user(state_, command);
+reply client::command(const arguments& name_and_arguments) {
+    detail::request encoded;
+    add_stateless(encoded, name_and_arguments);
+    return run_for_user(state_, encoded);
 }
 
-reply client::transaction(const request& commands) {
-    require_stateless(commands);
-    return run_for_user(state_, detail::as_transaction(commands));
+reply client::transaction(const command_list& commands) {
+    detail::request encoded;
+    for (const auto& each : commands)
+        add_stateless(encoded, each);
+    return run_for_user(state_, detail::as_transaction(encoded));
 }
 
 const endpoint& client::where() const noexcept { return state_->where(); }

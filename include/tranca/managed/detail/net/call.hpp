@@ -103,7 +103,7 @@ public:
     // The sender may use the following functions once the call is done.
 
     /// Returns one reply per command, or none after a transport error.
-    [[nodiscard]] std::span<reply> replies() noexcept {
+    [[nodiscard]] std::span<owned_reply> replies() noexcept {
         assert(is_done());
         return replies_;
     }
@@ -133,7 +133,7 @@ private:
     request commands_;
     call_options options_;
     const std::weak_ptr<waker> sender_;
-    std::vector<reply> replies_;
+    std::vector<owned_reply> replies_;
     std::shared_ptr<const endpoint::address> server_;
     std::optional<redirect> redirect_;  // Where the next attempt goes.
     std::uint64_t connection_id_ = 0;

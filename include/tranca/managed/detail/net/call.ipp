@@ -63,7 +63,7 @@ bool call::prepare_resend(bool follows_redirects) {
         return true;
     }
     if (options_.has_application_script && failure_->reason() == errc::server) return false;
-    const auto has_redirect = [](const reply& received) { return is_redirect(reason_in(received)); };
+    const auto has_redirect = [](const owned_reply& received) { return is_redirect(reason_in(received)); };
     const auto redirected = std::ranges::find_if(replies_, has_redirect);
     const auto with_keys = std::span{replies_}.first(replies_.size() - (options_.ends_with_wait ? 1 : 0));
     const bool is_partly_executed = !is_transaction(commands_) && !std::ranges::all_of(with_keys, has_redirect);

@@ -11,7 +11,7 @@ namespace {
 
 request cluster_commands() { return std::move(request{"CLUSTER", "SLOTS"}.add("CLUSTER", "INFO")); }
 
-cluster_answer read_cluster_answer(std::span<const reply> replies, const discovery_source& node) {
+cluster_answer read_cluster_answer(std::span<const owned_reply> replies, const discovery_source& node) {
     const auto &slots = replies[0], &info = replies[1];
     if (slots.is_error()) {
         const bool is_standalone = contains_words(slots.text(), "cluster support disabled");
@@ -27,7 +27,7 @@ cluster_answer read_cluster_answer(std::span<const reply> replies, const discove
 // Before its message statistics, CLUSTER INFO lists the state, size and epochs, which change with every failover. A
 // proxy that only imitates a Cluster has no such statistics, and its reply may never change.
 change_probe cluster_probe() {
-    const auto summarize = [](const reply& info) {
+    const auto summarize = [](const owned_reply& info) {
         if (info.type() != reply_view::kind::text) return std::string{};
         const auto statistics = info.text().find("cluster_stats_messages_ping");
         return statistics == std::string_view::npos ? std::string{} : std::string{info.text().substr(0, statistics)};

@@ -42,11 +42,11 @@ public:
 
     /// Pipelines the commands and returns one reply for each, including error replies.
     /// Throws timeout, connection_lost or protocol.
-    [[nodiscard]] std::vector<reply> round_trip(const request& commands,
-                                                std::optional<clock::time_point> deadline = {});
+    [[nodiscard]] std::vector<owned_reply> round_trip(const request& commands,
+                                                      std::optional<clock::time_point> deadline = {});
 
     /// Like round_trip() for a single command, but throws if the reply is an error.
-    reply command(const request& command, std::optional<clock::time_point> deadline = {});
+    owned_reply command(const request& command, std::optional<clock::time_point> deadline = {});
 
     // The non-blocking interface, for pipelines and subscriptions. After an exception, the connection must be closed.
 
@@ -59,7 +59,7 @@ public:
 
     /// Feeds one read from the socket to the parser. Returns false if no data was available.
     bool read_available() { return read(clock::time_point::min()); }
-    [[nodiscard]] std::optional<reply> next_reply() { return parser_.next(); }
+    [[nodiscard]] std::optional<owned_reply> next_reply() { return parser_.next(); }
 
     /// Throws errc::protocol if the incomplete next reply already exceeds this size.
     void require_reply_below(std::size_t bytes) const;
@@ -75,8 +75,8 @@ public:
 
 private:
     bool read(clock::time_point deadline);
-    [[nodiscard]] reply await_reply(clock::time_point deadline);
-    void read_last_reply(std::vector<reply>& replies);
+    [[nodiscard]] owned_reply await_reply(clock::time_point deadline);
+    void read_last_reply(std::vector<owned_reply>& replies);
 
     std::unique_ptr<const endpoint> where_;  // On the heap, so that a connection is cheap to move.
     std::unique_ptr<stream> stream_;
@@ -98,7 +98,7 @@ private:
 [[nodiscard]] std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept;
 
 /// Returns the first error reply, including those nested in an EXEC reply. The message names the command and its key.
-[[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
+[[nodiscard]] std::optional<error> first_error_in(std::span<const owned_reply> replies, const request& commands,
                                                   const endpoint& where, bool has_application_script = false);
 
 }  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -45,7 +45,7 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     const auto required = commands.size();  // NOPERM is ignored for the commands added below.
     if (!where.client_name.empty()) commands.add("CLIENT", "SETNAME", where.client_name);
     if (expected == server_role::master) commands.add("ROLE");
-    std::vector<reply> replies;
+    std::vector<owned_reply> replies;
     try {
         replies = round_trip(commands, deadline);
     } catch (const error& failure) {
@@ -72,8 +72,8 @@ std::optional<std::string> role_of(connection& redis, const reply_view& role_rep
     throw not_in_doubt(failure);
 }
 
-std::vector<reply> connection::round_trip(const request& commands, std::optional<clock::time_point> deadline) {
-    std::vector<reply> replies;
+std::vector<owned_reply> connection::round_trip(const request& commands, std::optional<clock::time_point> deadline) {
+    std::vector<owned_reply> replies;
     if (commands.size() == 0) return replies;
     if (stream_->inherited())
         throw error(errc::forked, commands.describe() + ": the connection belongs to the parent process");
@@ -98,13 +98,13 @@ std::vector<reply> connection::round_trip(const request& commands, std::optional
     return replies;
 }
 
-reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
+owned_reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
     auto replies = round_trip(command, deadline);
     if (const auto failure = first_error_in(replies, command, *where_)) throw *failure;
     return std::move(replies.at(0));
 }
 
-reply connection::await_reply(clock::time_point deadline) {
+owned_reply connection::await_reply(clock::time_point deadline) {
     for (bool timed_out = false;; read(deadline)) {
         if (auto received = parser_.next()) return std::move(*received);
         require_reply_below(max_reply_size / 16);  // This leaves room for the slot map of a large Cluster.
@@ -114,7 +114,7 @@ reply connection::await_reply(clock::time_point deadline) {
 }
 
 // After a failed write the server's reply may still be in the socket.
-void connection::read_last_reply(std::vector<reply>& replies) try {
+void connection::read_last_reply(std::vector<owned_reply>& replies) try {
     read_available();
     if (auto received = parser_.next()) replies.push_back(std::move(*received));
 } catch (const error&) {
@@ -143,8 +143,8 @@ std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept 
 }
 
 // Top-level errors come first because a command rejected inside MULTI gives the cause, while EXEC only says EXECABORT.
-std::optional<error> first_error_in(std::span<const reply> replies, const request& commands, const endpoint& where,
-                                    bool has_application_script) {
+std::optional<error> first_error_in(std::span<const owned_reply> replies, const request& commands,
+                                    const endpoint& where, bool has_application_script) {
     for (std::size_t i = 0; i < replies.size(); ++i)
         if (replies[i].is_error()) return error_of(replies[i], commands, i, where, has_application_script);
     if (!is_transaction(commands) || replies.back().type() != reply_view::kind::array) return std::nullopt;

@@ -89,7 +89,7 @@ private:
     void replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void write_queued(clock::time_point now);
     void start_timeouts(bool was_idle) noexcept;
-    void take_reply(reply received);
+    void take_reply(owned_reply received);
     [[nodiscard]] bool can_write() const noexcept;
     [[nodiscard]] clock::time_point reply_deadline() const noexcept;
     [[nodiscard]] clock::time_point next_connect() const noexcept;

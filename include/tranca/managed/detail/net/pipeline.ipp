@@ -137,7 +137,7 @@ void pipeline::read(clock::time_point now) {
     connection_->require_reply_below(allows_long_reply ? max_reply_size : max_lock_reply_size);
 }
 
-void pipeline::take_reply(reply received) {
+void pipeline::take_reply(owned_reply received) {
     if (received.is_error() && rejects_connection(received.text())) throw error_from_reply(received.text());
     if (in_flight_.empty()) throw error(errc::protocol, "received an unsolicited reply");
     auto& first = in_flight_.front();

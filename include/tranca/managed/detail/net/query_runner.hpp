@@ -20,8 +20,9 @@ namespace tranca::inline TRANCA_ABI::managed::detail {
 /// The one command of a query that is enough to detect a change.
 struct change_probe {
     request command;
-    std::size_t index;                       ///< Its position in the full query.
-    std::string (*summarize)(const reply&);  ///< Returns what to compare, or an empty string if the reply is useless.
+    std::size_t index;  ///< Its position in the full query.
+    std::string (*summarize)(
+        const owned_reply&);  ///< Returns what to compare, or an empty string if the reply is useless.
 };
 
 template <class Answer>
@@ -30,7 +31,7 @@ public:
     using query_list = std::vector<query<Answer>>;
 
     /// Turns the replies into an answer. Throws error if they are unusable.
-    using parser = Answer (*)(std::span<const reply> replies, const discovery_source& source);
+    using parser = Answer (*)(std::span<const owned_reply> replies, const discovery_source& source);
 
     /// @param timeout for each query, including connecting.
     query_runner(std::shared_ptr<connector> opener, request commands, parser parse, change_probe probe,

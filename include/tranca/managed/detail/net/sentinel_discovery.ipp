@@ -47,7 +47,7 @@ std::vector<discovery_source> read_peers(const reply_view& received) {
     return peers;
 }
 
-sentinel_answer read_sentinel_answer(std::span<const reply> replies, const discovery_source&) {
+sentinel_answer read_sentinel_answer(std::span<const owned_reply> replies, const discovery_source&) {
     return {.master = read_master(replies[1]),
             .epoch = parse_integer<std::uint64_t>(field_of(replies[0], "config-epoch")),
             .id = std::string{text_or_empty(replies[2])},
@@ -55,7 +55,7 @@ sentinel_answer read_sentinel_answer(std::span<const reply> replies, const disco
 }
 
 change_probe sentinel_probe(const std::string& master_name) {
-    const auto summarize = [](const reply& received) { return printable(read_master(received)); };
+    const auto summarize = [](const owned_reply& received) { return printable(read_master(received)); };
     return {request{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_name}, 1, summarize};
 }
 

@@ -519,7 +519,7 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
     const auto reason = failure.reason();
     if (is_redirect(reason) && where_.servers == endpoint::deployment::cluster) {
         router_->on_server_failure(target.address(), clock::now());
-        const bool have_all_failed = std::ranges::all_of(answered.replies_, &reply::is_error);
+        const bool have_all_failed = std::ranges::all_of(answered.replies_, &owned_reply::is_error);
         if (have_all_failed)
             answered.set_failure(error{errc::try_again, failure.text() + "; invalid redirect or too many redirects"});
     }

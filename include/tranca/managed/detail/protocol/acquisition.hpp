@@ -78,7 +78,7 @@ public:
     [[nodiscard]] request next_request(std::string_view channel, clock::time_point now);
 
     /// Handles the replies to the request written at `sent`, which must not include error replies. Throws error.
-    [[nodiscard]] step on_replies(std::span<const reply> replies, clock::time_point sent, clock::time_point now);
+    [[nodiscard]] step on_replies(std::span<const owned_reply> replies, clock::time_point sent, clock::time_point now);
 
     /// Handles a failed request, and throws `failure` if the acquisition gives up.
     /// @param may_have_run whether any part of the request may have been executed.

@@ -29,7 +29,7 @@ request acquisition::next_request(std::string_view channel, clock::time_point no
     return commands_.acquire(owner_, has_ticket_ ? std::optional{ticket{stamp_of(now), channel}} : std::nullopt);
 }
 
-step acquisition::on_replies(std::span<const reply> replies, clock::time_point sent, clock::time_point now) {
+step acquisition::on_replies(std::span<const owned_reply> replies, clock::time_point sent, clock::time_point now) {
     assert(is_in_flight_);
     retries_.on_success();
     is_in_flight_ = false;

@@ -4,7 +4,8 @@
 
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/error.hpp>
-#include <tranca/managed/key.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
+#include <tranca/managed/detail/protocol/request.hpp>
 #include <tranca/managed/options.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {

@@ -21,7 +21,7 @@ public:
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
     request acquire_fast(const token& owner) const override;
-    acquire_result read(std::span<const reply> replies) const override;
+    acquire_result read(std::span<const owned_reply> replies) const override;
     std::optional<grant> read_notification(std::string_view fence) const override;
 
     request release(const holder_id& holder) const override;

@@ -24,7 +24,7 @@ request mutex_protocol::acquire_fast(const token& owner) const {
     return commands;
 }
 
-acquire_result mutex_protocol::read(std::span<const reply> replies) const {
+acquire_result mutex_protocol::read(std::span<const owned_reply> replies) const {
     const auto& first = replies.front();
     const bool is_single_reply = replies.size() == 1;  // From the script, or from SET if fencing is off.
     if (is_single_reply && first.type() == reply_view::kind::array) return read_busy_reply(first);

@@ -26,7 +26,7 @@ public:
     permit_protocol(key name, permit_rules rules);
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
-    acquire_result read(std::span<const reply> replies) const override;
+    acquire_result read(std::span<const owned_reply> replies) const override;
     std::optional<grant> read_notification(std::string_view fence) const override;
 
     request release(const holder_id& holder) const override;

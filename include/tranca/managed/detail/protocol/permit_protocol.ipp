@@ -52,7 +52,7 @@ request permit_protocol::acquire(const token& owner, const std::optional<ticket>
     return acquire_script().call(all_keys(), text, rules_.grace_period, rules_.ttl, waiter);
 }
 
-acquire_result permit_protocol::read(std::span<const reply> replies) const {
+acquire_result permit_protocol::read(std::span<const owned_reply> replies) const {
     const auto& received = replies.front();
     if (received.type() == reply_view::kind::array) return read_busy_reply(received);
     if (received.type() != reply_view::kind::integer) return read_grant(received.text());

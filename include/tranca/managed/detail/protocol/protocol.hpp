@@ -14,6 +14,7 @@
 #include <tranca/detail/protocol/ownership.hpp>
 #include <tranca/managed/detail/protocol/fence.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
 #include <tranca/managed/detail/protocol/scripts.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 
@@ -110,7 +111,7 @@ public:
     [[nodiscard]] virtual request acquire_fast(const token& owner) const { return acquire(owner, std::nullopt); }
 
     /// Parses the non-error replies to either form of acquire. Throws errc::protocol for unexpected replies.
-    [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
+    [[nodiscard]] virtual acquire_result read(std::span<const owned_reply> replies) const = 0;
 
     /// Builds a grant from the fencing token in a notification. Returns nothing if that is not enough, in which case
     /// the waiter must send another acquire.

@@ -1,11 +1,10 @@
-// Implements replies and their parser. The client tier uses hiredis for nothing else.
+// Implements replies and their parser. The managed locks use hiredis for nothing else.
 
 #include <tranca/managed/detail/protocol/reply_parser.hpp>
 
 #include <tranca/detail/protocol/hiredis.hpp>
-#include <tranca/managed/detail/util/internals.hpp>
 
-namespace tranca::inline TRANCA_ABI::managed {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -57,9 +56,14 @@ reply_view reply_view::operator[](std::size_t index) const {
     return reply_view{raw_->element[index]};
 }
 
-void reply::hiredis_deleter::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
+reply owned_reply::share() && {
+    const std::shared_ptr<const redisReply> whole_reply = std::move(memory_);
+    return reply{std::shared_ptr<const redisReply>{whole_reply, raw_}};
+}
 
-reply detail::parse_reply(std::string_view bytes) {
+void owned_reply::hiredis_deleter::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
+
+owned_reply parse_reply(std::string_view bytes) {
     reply_parser parser;
     parser.feed(bytes);
     auto parsed_reply = parser.next();
@@ -67,10 +71,6 @@ reply detail::parse_reply(std::string_view bytes) {
     if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: unexpected trailing bytes");
     return std::move(*parsed_reply);
 }
-
-}  // namespace tranca::inline TRANCA_ABI::managed
-
-namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
@@ -114,14 +114,14 @@ void reply_parser::feed(std::string_view bytes) {
 
 bool reply_parser::has_bytes() const noexcept { return reader_->pos < reader_->len; }
 
-std::optional<reply> reply_parser::next() {
+std::optional<owned_reply> reply_parser::next() {
     while (has_bytes()) {
         void* raw = nullptr;
         if (::redisReaderGetReply(reader_.get(), &raw) != REDIS_OK)
             throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
         if (raw == nullptr) return std::nullopt;
         unfinished_ = 0;
-        auto received = internals::make_reply(static_cast<redisReply*>(raw));
+        owned_reply received{static_cast<redisReply*>(raw)};
 #ifdef REDIS_REPLY_PUSH
         if (static_cast<redisReply*>(raw)->type == REDIS_REPLY_PUSH) continue;
 #endif

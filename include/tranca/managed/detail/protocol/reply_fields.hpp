@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include <tranca/managed/key.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

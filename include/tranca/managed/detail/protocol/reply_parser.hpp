@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include <tranca/managed/key.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
 
 struct redisReader;
 
@@ -17,7 +17,7 @@ public:
     void feed(std::string_view bytes);
 
     /// Returns the next reply, or nothing if more bytes are needed. Skips RESP3 push messages. Throws errc::protocol.
-    [[nodiscard]] std::optional<reply> next();
+    [[nodiscard]] std::optional<owned_reply> next();
     [[nodiscard]] bool has_bytes() const noexcept;
     [[nodiscard]] std::size_t unfinished_bytes() const noexcept { return unfinished_; }
 
@@ -27,6 +27,6 @@ private:
 };
 
 /// Parses a buffer that contains exactly one reply. Throws errc::protocol otherwise.
-[[nodiscard]] reply parse_reply(std::string_view bytes);
+[[nodiscard]] owned_reply parse_reply(std::string_view bytes);
 
 }  // namespace tranca::inline TRANCA_ABI::managed::detail

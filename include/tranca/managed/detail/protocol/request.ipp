@@ -10,11 +10,9 @@
 #include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/token.hpp>
 
-namespace tranca::inline TRANCA_ABI::managed {
+namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
-
-using detail::is_one_of;
 
 constexpr std::size_t typical_request_size = 512;
 constexpr std::size_t line_end_size = 2;
@@ -54,7 +52,7 @@ std::vector<std::string_view> take_command(std::string_view& bytes) {
 
 }  // namespace
 
-std::string_view request::text_of(const detail::token& owner) noexcept { return owner.text(); }
+std::string_view request::text_of(const token& owner) noexcept { return owner.text(); }
 
 // The buffer is resized once, because appending piece by piece took a fifth of the instructions of a lock cycle.
 request& request::add_all(std::span<const std::string_view> arguments) {
@@ -75,11 +73,6 @@ request& request::add_all(std::span<const std::string_view> arguments) {
     return *this;
 }
 
-void request::add_list(const command_list& commands) {
-    for (const auto& each : commands)
-        add_all(detail::words_of(each));
-}
-
 request& request::add_request(const request& other) {
     buffer_ += other.buffer_;
     size_ += other.size_;
@@ -93,12 +86,12 @@ std::string request::describe(std::size_t index) const {
     for (; index > 0; --index)
         arguments = take_command(rest);
     if (is_one_of(arguments.front(), {"MULTI"}) && !rest.empty()) arguments = take_command(rest);
-    const auto name = detail::printable(arguments.front(), 30);
-    const auto key = detail::routing_key_of(arguments);
-    return key.empty() ? name : fmt::format("{} \"{}\"", name, detail::printable(key));
+    const auto name = printable(arguments.front(), 30);
+    const auto key = routing_key_of(arguments);
+    return key.empty() ? name : fmt::format("{} \"{}\"", name, printable(key));
 }
 
-request detail::script::with_text(const request& commands) {
+request script::with_text(const request& commands) {
     if (!starts_with_evalsha(commands)) return commands;
     auto rest = commands.bytes();
     auto arguments = take_command(rest);
@@ -111,9 +104,9 @@ request detail::script::with_text(const request& commands) {
     return result;
 }
 
-bool detail::is_transaction(const request& commands) { return commands.bytes().starts_with("*1\r\n$5\r\nMULTI\r\n"); }
+bool is_transaction(const request& commands) { return commands.bytes().starts_with("*1\r\n$5\r\nMULTI\r\n"); }
 
-request detail::with_asking(const request& commands) {
+request with_asking(const request& commands) {
     request result;
     if (is_transaction(commands)) return std::move(result.add("ASKING").add_request(commands));
     for (auto rest = commands.bytes(); !rest.empty();)
@@ -121,21 +114,17 @@ request detail::with_asking(const request& commands) {
     return result;
 }
 
-std::string_view detail::first_key(const request& commands) {
+std::string_view first_key(const request& commands) {
     auto rest = commands.bytes();
     if (is_transaction(commands)) take_command(rest);
     return rest.empty() ? std::string_view{} : routing_key_of(take_command(rest));
 }
 
-std::vector<std::vector<std::string_view>> detail::split_commands(const request& commands) {
+std::vector<std::vector<std::string_view>> split_commands(const request& commands) {
     std::vector<command_words> result;
     for (auto rest = commands.bytes(); !rest.empty();)
         result.push_back(take_command(rest));
     return result;
 }
 
-bool detail::changes_connection(const request& commands) {
-    return std::ranges::any_of(split_commands(commands), changes_state);
-}
-
-}  // namespace tranca::inline TRANCA_ABI::managed
+}  // namespace tranca::inline TRANCA_ABI::managed::detail

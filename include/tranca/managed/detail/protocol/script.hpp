@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <tranca/managed/detail/protocol/key.hpp>
+#include <tranca/managed/detail/protocol/request.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
@@ -66,8 +67,5 @@ private:
 
 /// Returns the name and arguments of each command, which refer to the memory of the request.
 [[nodiscard]] std::vector<std::vector<std::string_view>> split_commands(const request& commands);
-
-/// Returns whether any command changes the state of its connection, as SELECT, MULTI and SUBSCRIBE do.
-[[nodiscard]] bool changes_connection(const request& commands);
 
 }  // namespace tranca::inline TRANCA_ABI::managed::detail

@@ -74,13 +74,13 @@ bool guard::extend(timespan ttl) {
     return has_share() && lease_->extend(ttl);
 }
 
-reply guard::transaction(const request& commands) {
+reply guard::transaction(const command_list& commands) {
     if (empty()) throw lease_lost("nothing was written, because the guard is empty");
     if (!has_share()) detail::throw_lock_not_held(lease_->context().name().bytes());
     return lease_->transaction(commands);
 }
 
-reply guard::commit(const request& commands) {
+reply guard::commit(const command_list& commands) {
     if (!empty() && !lease_->context().is_recursive) return lease_->commit(commands);
     auto replies = transaction(commands);
     release();  // Drops only the share of this guard.

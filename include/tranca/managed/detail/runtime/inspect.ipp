@@ -159,7 +159,7 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
 }
 
 // Uses a dedicated connection, because a proxy that does not support SCAN may close it.
-reply scan_page(const shared_client& client, const std::optional<endpoint::address>& node, request command) try {
+owned_reply scan_page(const shared_client& client, const std::optional<endpoint::address>& node, request command) try {
     const call_options options{.node = node, .is_idempotent = true, .needs_own_connection = true};
     const auto answered = run_call(client, std::move(command), options, wait_limit::with_connecting(client->where()));
     if (const auto failure = answered->failure()) throw *failure;

@@ -126,8 +126,8 @@ public:
     release_result release_after(milliseconds time);
     [[nodiscard]] std::string hand_off(milliseconds wait);
     void abandon() noexcept;
-    reply transaction(const request& commands) { return shared_from_this()->run_transaction(commands, false); }
-    reply commit(const request& commands) { return shared_from_this()->run_transaction(commands, true); }
+    reply transaction(const command_list& commands) { return shared_from_this()->run_transaction(commands, false); }
+    reply commit(const command_list& commands) { return shared_from_this()->run_transaction(commands, true); }
 
     /// Returns whether a commit is in flight, which may already have given the lock to someone else.
     [[nodiscard]] bool is_committing() const noexcept { return is_committing_; }
@@ -207,10 +207,10 @@ private:
     void run() noexcept override;  // Announces the loss on a notifier thread.
     [[nodiscard]] std::string announce_loss() noexcept;
 
-    [[nodiscard]] reply run_transaction(const request& commands, bool is_commit);
+    [[nodiscard]] reply run_transaction(const command_list& commands, bool is_commit);
     [[nodiscard]] bool can_release_in_script() const;
     [[nodiscard]] bool begin_transaction(bool is_commit) noexcept;
-    [[nodiscard]] reply send_transaction(request script);
+    [[nodiscard]] owned_reply send_transaction(request script);
     void on_released_by_transaction(bool is_unfinished) noexcept;
     void end_transaction() noexcept;
     void end_commit() noexcept;

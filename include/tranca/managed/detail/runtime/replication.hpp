@@ -11,7 +11,7 @@ namespace tranca::inline TRANCA_ABI::managed::detail {
 [[nodiscard]] request wait_request(const replicas& wanted);
 
 /// Reads the reply to wait_request(), and returns how many replicas have acknowledged. Throws errc::too_few_replicas.
-std::int64_t require_enough_replicas(const replicas& wanted, const reply& wait_reply);
+std::int64_t require_enough_replicas(const replicas& wanted, const owned_reply& wait_reply);
 
 /// Returns the call_options::reservation for renewals with this option. Each requirement has its own connection, so
 /// that a WAIT that cannot be satisfied does not delay locks that ask for less. The number only identifies the

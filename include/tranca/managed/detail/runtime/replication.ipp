@@ -10,7 +10,7 @@ namespace {
 // The replicas get this long even for a grant that arrives at the deadline.
 constexpr milliseconds min_replica_wait{100};
 
-void require_all_renewed(std::span<const reply> renewals) {
+void require_all_renewed(std::span<const owned_reply> renewals) {
     for (const auto& renewal : renewals)
         if (result_of(renewal) != ownership::ours)
             throw lease_lost("the lock was gone before the replicas had acknowledged it");
@@ -82,7 +82,7 @@ request wait_request(const replicas& wanted) {
 
 // WAIT returns the number of replicas that have the writes. WAITAOF returns a pair: whether the master has synced them
 // to disk, and how many replicas have.
-std::int64_t require_enough_replicas(const replicas& wanted, const reply& wait_reply) {
+std::int64_t require_enough_replicas(const replicas& wanted, const owned_reply& wait_reply) {
     constexpr std::size_t synced_master = 0, synced_replicas = 1;
     const auto count = wanted.on_disk ? wait_reply[synced_replicas].integer() : wait_reply.integer();
     const bool lacks_disk = wanted.on_disk && wait_reply[synced_master].integer() < 1;

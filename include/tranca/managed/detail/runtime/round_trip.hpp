@@ -86,10 +86,10 @@ enum class script_author { library, application };
 
 /// Runs idempotent commands on the server of their first key, and returns the last reply. Transient failures are
 /// retried for up to command_timeout, but not beyond `until`. An error reply is thrown as an error.
-reply run_idempotent(const std::shared_ptr<client_state>& client, request commands,
-                     clock::time_point until = clock::time_point::max());
+owned_reply run_idempotent(const std::shared_ptr<client_state>& client, request commands,
+                           clock::time_point until = clock::time_point::max());
 
 /// Like run_idempotent(), but on a dedicated connection, so that large user values do not delay lock requests.
-reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
+owned_reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
 
 }  // namespace tranca::inline TRANCA_ABI::managed::detail

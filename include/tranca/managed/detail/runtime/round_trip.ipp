@@ -91,7 +91,7 @@ error give_up(const client_state& client, call& sent, clock::time_point begun) {
 bool may_have_run(call& sent) noexcept {
     if (sent.is_in_doubt()) return true;
     if (!sent.is_done()) return sent.was_written();
-    return std::ranges::any_of(sent.replies(), [](const reply& received) {
+    return std::ranges::any_of(sent.replies(), [](const owned_reply& received) {
         if (reason_in(received) == errc::authentication) return false;
         return !received.is_error() || remedy_for(reason_in(received)) == remedy::give_up;
     });
@@ -143,12 +143,12 @@ std::shared_ptr<call> run_at_most_once(const std::shared_ptr<client_state>& clie
     return run_call(client, std::move(commands), options, wait_limit::with_connecting(where));
 }
 
-static reply last_reply_of(call& answered) {
+static owned_reply last_reply_of(call& answered) {
     if (const auto failure = answered.failure()) throw in_doubt_if(*failure, answered.is_in_doubt());
     return std::move(answered.replies().back());
 }
 
-reply run_idempotent(const std::shared_ptr<client_state>& client, request commands, clock::time_point until) {
+owned_reply run_idempotent(const std::shared_ptr<client_state>& client, request commands, clock::time_point until) {
     const auto timeout = client->where().command_timeout;
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .is_idempotent = true,
@@ -157,7 +157,7 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
     return last_reply_of(*run_call(client, std::move(commands), options, limit));
 }
 
-reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands) {
+owned_reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands) {
     const auto& where = client->where();
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .is_idempotent = true,

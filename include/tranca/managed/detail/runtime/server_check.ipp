@@ -25,7 +25,7 @@ std::optional<bool> result_of_fence_test(call& answered) {
         const bool is_answer = is_permanent(failure->reason()) || failure->reason() == errc::connection_lost;
         return is_answer && answered.was_written() ? std::optional{false} : std::nullopt;
     }
-    const auto is_id = [](const reply& received) { return received.type() == reply_view::kind::text; };
+    const auto is_id = [](const owned_reply& received) { return received.type() == reply_view::kind::text; };
     return std::ranges::all_of(std::span{answered.replies()}.subspan(1, test_keys), is_id);
 }
 

@@ -41,8 +41,8 @@ bool lease::can_release_in_script() const {
     return context_->key_count() == 1 && !will_pass_on;
 }
 
-reply lease::run_transaction(const request& commands, bool is_commit) try {
-    const auto words = split_commands(commands);
+reply lease::run_transaction(const command_list& commands, bool is_commit) try {
+    const auto words = words_of(commands);
     const bool script_releases = is_commit && can_release_in_script();
     auto script = transaction_request(*this, words, script_releases);
     const bool has_begun = begin_transaction(is_commit);
@@ -56,7 +56,7 @@ reply lease::run_transaction(const request& commands, bool is_commit) try {
     require_all_succeeded(result[0], words);
     if (script_releases) on_released_by_transaction(is_unfinished(result));
     else if (is_commit) release();
-    return std::move(result)[0];
+    return std::move(result)[0].share();
 } catch (const lease_lost&) {
     throw;
 } catch (const error& failure) {
@@ -65,7 +65,7 @@ reply lease::run_transaction(const request& commands, bool is_commit) try {
 
 // Unless a failure proves that the script did not run, the lease is given up. The script may have released it, or may
 // still arrive and overwrite the holder's later writes.
-reply lease::send_transaction(request script) {
+owned_reply lease::send_transaction(request script) {
     constexpr const char* unknown_outcome = "the outcome of a transaction is unknown";
     const scope_exit end{[&] { end_transaction(); }};
     try {

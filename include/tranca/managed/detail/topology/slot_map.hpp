@@ -8,6 +8,7 @@
 #include <map>
 
 #include <tranca/managed/detail/protocol/key.hpp>
+#include <tranca/managed/detail/protocol/reply.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

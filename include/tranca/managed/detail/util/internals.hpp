@@ -15,9 +15,6 @@ struct internals {
     static guard make_guard(std::shared_ptr<lease> held) noexcept { return guard{std::move(held)}; }
     static std::shared_ptr<lease> take_lease(guard held) noexcept { return std::move(held.lease_); }
 
-    /// Takes ownership of a hiredis reply.
-    static reply make_reply(redisReply* raw) noexcept { return reply{raw}; }
-
     /// Gives up the guard's share of its lease. With a recursive_mutex, only the last guard has to end the lease.
     static guard::drop_result drop_share(guard& held) noexcept { return held.drop_share(); }
 };
