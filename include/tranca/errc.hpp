@@ -3,6 +3,12 @@
 /// @file
 /// The error codes of both tiers. The exception that carries them is in error.hpp.
 
+#include <tranca/detail/util/require_cxx17.hpp>
+
+#include <array>
+#include <cstddef>
+#include <iosfwd>
+#include <string_view>
 #include <system_error>
 
 #include <tranca/version.hpp>
@@ -59,6 +65,27 @@ enum class errc {
     unavailable = 33,       ///< Any other error reply, such as a proxy's "upstream failure".
     internal = 34,          ///< An unexpected exception occurred inside the library; what() includes its message.
 };
+
+/// Returns the name of the enumerator, such as "timeout", or "unknown" for any other value.
+[[nodiscard]] constexpr std::string_view to_string(errc code) noexcept {
+    // clang-format off
+    constexpr std::array names{
+        "invalid_argument", "invalid_url", "connect_failed", "tls_failed", "timeout", "connection_lost", "protocol",
+        "authentication", "no_permission", "wrong_type", "out_of_memory", "read_only", "loading", "busy_script",
+        "try_again", "cluster_down", "master_down", "no_replicas", "misconf", "moved", "ask", "no_script", "unblocked",
+        "max_clients", "server", "stopped", "lease_lost", "limit_differs", "forked", "unknown_master",
+        "too_few_replicas", "no_resources", "unavailable", "internal"};
+    // clang-format on
+    static_assert(names.size() == static_cast<std::size_t>(errc::internal), "every errc needs a name");
+    const auto index = static_cast<std::size_t>(code) - 1;
+    return index < names.size() ? names[index] : "unknown";
+}
+
+/// Writes the result of to_string() to a stream.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& stream, errc code) {
+    return stream << to_string(code);
+}
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca

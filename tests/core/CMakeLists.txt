@@ -3,6 +3,13 @@
 tranca_add_tests(core_test *_test.cpp CORE 20 SHARDS 2)
 tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 HEADER_ONLY SHARDS 6)
 
+# The core is also tested on machines without fmt, which only tranca/fmt.hpp needs.
+if(TARGET fmt::fmt)
+  target_link_libraries(core_test PRIVATE fmt::fmt)
+else()
+  set_source_files_properties(fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
+endif()
+
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
 add_library(core_plugin MODULE plugin.cpp)
 target_link_libraries(core_plugin PRIVATE tranca::header_only)

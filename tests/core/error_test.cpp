@@ -1,5 +1,6 @@
 // Tests the exception type, its codes, and the mapping from Redis error replies to codes.
 #include <tranca/detail/protocol/error_reply.hpp>
+#include <tranca/release_result.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -26,6 +27,24 @@ TEST(Errc, EveryCodeHasDistinctMessage) {
     EXPECT_EQ(every_code().size(), 34U);
     EXPECT_EQ(error_category().message(0), "unknown error");
     EXPECT_STREQ(error_category().name(), "tranca");
+}
+
+TEST(Errc, IsPrintedAsTheNameOfItsEnumerator) {
+    // A name that was inserted in the wrong place would shift at least one of these.
+    EXPECT_EQ(to_string(errc::invalid_argument), "invalid_argument");
+    EXPECT_EQ(to_string(errc::cluster_down), "cluster_down");
+    EXPECT_EQ(to_string(errc::internal), "internal");
+    EXPECT_EQ(to_string(errc{}), "unknown");
+    EXPECT_EQ(to_string(static_cast<errc>(every_code().size() + 1)), "unknown");
+    EXPECT_EQ((std::ostringstream{} << errc::timeout).str(), "timeout");
+}
+
+TEST(ReleaseResult, IsPrintedAsTheNameOfItsEnumerator) {
+    std::ostringstream names;
+    for (const auto result : {release_result::released, release_result::expired, release_result::taken,
+                              release_result::unknown, release_result::not_held})
+        names << result << ' ';
+    EXPECT_EQ(names.str(), "released expired taken unknown not_held ");
 }
 
 TEST(Errc, IsTemporaryWheneverARetryMayHelp) {
