@@ -1,4 +1,4 @@
-# A strict C++17 project without fmt, which uses the basic tier as a subproject or as an installed package.
+# A strict C++17 project without fmt, which uses the core as a subproject or as an installed package.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)
@@ -7,11 +7,16 @@ set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
 add_compile_options(-pedantic-errors -Werror -Wpadded) # The last one fires for almost any header.
 
 if(TRANCA_SOURCE_DIR)
-  set(TRANCA_BUILD_MANAGED OFF)
   add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 else()
-  find_package(tranca REQUIRED)
+  find_package(tranca REQUIRED ${COMPONENTS})
 endif()
 
 add_executable(consumer main.cpp)
 target_link_libraries(consumer PRIVATE tranca::tranca)
+if(LINKS_MANAGED)
+  target_link_libraries(consumer PRIVATE tranca::managed)
+endif()
+
+add_executable(header_only_consumer main.cpp)
+target_link_libraries(header_only_consumer PRIVATE tranca::header_only)
