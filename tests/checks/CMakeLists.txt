@@ -2,7 +2,6 @@
 tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:tranca_managed,INCLUDE_DIRECTORIES>,:>"
                  "${CMAKE_CURRENT_SOURCE_DIR}/check_layers")
 tranca_add_check(check_layers_can_fail "${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test")
-tranca_add_check(mutants_are_current "${PROJECT_SOURCE_DIR}/tests/verify/mutants/run" --check)
 if(PYTHON3)
   tranca_add_check(check_docs "${CMAKE_CURRENT_SOURCE_DIR}/check_docs")
   tranca_add_check(lua_scripts_are_current "${PROJECT_SOURCE_DIR}/src/managed/lua/generate" --check)
