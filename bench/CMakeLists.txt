@@ -40,7 +40,7 @@ tranca_system_flags(tranca_bench_support)
 tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
 
-# tranca_system_flags() enables std::stop_token only if the client tier is built.
+# tranca_system_flags() enables std::stop_token only if the managed locks are built.
 if(NOT TRANCA_BUILD_MANAGED AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   tranca_check_stop_token()
   if(NOT TRANCA_HAS_STOP_TOKEN)

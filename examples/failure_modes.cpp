@@ -1,4 +1,4 @@
-// Demonstrates the failure mode of each basic primitive, and that the next stage survives the same scenario.
+// Demonstrates the failure mode of each core primitive, and that the next stage survives the same scenario.
 //
 //     examples/show-failure-modes        builds and runs this program
 //
@@ -122,7 +122,7 @@ std::string crash_after_first_command(tranca::managed::client& redis, const acqu
     return ttl == -1 ? "FAILS the key has no TTL" : "ok    the key has a TTL";
 }
 
-// A basic lock has no fencing token, so all its holders look the same to the resource.
+// A core lock has no fencing token, so all its holders look the same to the resource.
 std::uint64_t fencing_token(const guard&) { return 1; }
 std::uint64_t fencing_token(const tranca::managed::guard& held) { return held.fence().value(); }
 
@@ -195,54 +195,54 @@ std::string crash_while_entering(tranca::managed::client& redis, const acquirabl
 int main() try {
     const tranca::managed::testing::temporary_redis server;
     tranca::managed::client redis{server.url() + "?command_timeout=60s"};
-    connection basic{{.unix_socket = redis.where().path, .command_timeout = 60s}};
+    connection core{{.unix_socket = redis.where().path, .command_timeout = 60s}};
     const auto show = [&](const char* name, const std::string& result) {
         std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
         redis.command("FLUSHALL");
     };
 
     std::cout << "1. A is killed while it holds the lock. B tries one second later.\n";
-    const naive_lock naive{basic, "demo"};
-    const timeout_lock short_timeout{basic, "demo", {.ttl = short_ttl}};
-    const timeout_lock long_timeout{basic, "demo", {.ttl = long_ttl}};
+    const naive_lock naive{core, "demo"};
+    const timeout_lock short_timeout{core, "demo", {.ttl = short_ttl}};
+    const timeout_lock long_timeout{core, "demo", {.ttl = long_ttl}};
     show("naive_lock", crash_while_holding(redis, naive, naive));
     show("timeout_lock", crash_while_holding(redis, short_timeout, long_timeout));
 
     std::cout << "2. A is killed after the first command of its acquire.\n";
-    const px_lock long_px{basic, "demo", {.ttl = long_ttl}};
+    const px_lock long_px{core, "demo", {.ttl = long_ttl}};
     show("timeout_lock", crash_after_first_command(redis, long_timeout));
     show("px_lock", crash_after_first_command(redis, long_px));
 
     std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
-    show("px_lock", pause_before_writing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
-    show("px_lock + commit()", pause_before_committing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
+    show("px_lock", pause_before_writing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
+    show("px_lock + commit()", pause_before_committing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
     show("tranca::managed::mutex",
          pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.ttl = short_ttl}},
                               tranca::managed::mutex{redis, "demo", {.ttl = long_ttl}}));
 
     std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
-    show("clock_semaphore", slow_clock<clock_semaphore>(basic));
-    show("fair_semaphore", slow_clock<fair_semaphore>(basic));
+    show("clock_semaphore", slow_clock<clock_semaphore>(core));
+    show("fair_semaphore", slow_clock<fair_semaphore>(core));
 
     std::cout << "5. A and B race for the last permit. B overtakes A between two commands.\n";
     const auto enter_fair = [&] {
-        return fair_semaphore{basic, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
+        return fair_semaphore{core, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
     const auto enter_guarded = [&] {
         const semaphore_options options{.ttl = long_ttl, .now = stop_before_ranking(redis)};
-        return guarded_semaphore{basic, "demo", 1, options, {.ttl = long_ttl}}.acquire();
+        return guarded_semaphore{core, "demo", 1, options, {.ttl = long_ttl}}.acquire();
     };
-    const fair_semaphore fair{basic, "demo", 1, {.ttl = long_ttl}};
-    const guarded_semaphore guarded{basic, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl, .wait = 100ms}};
+    const fair_semaphore fair{core, "demo", 1, {.ttl = long_ttl}};
+    const guarded_semaphore guarded{core, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl, .wait = 100ms}};
     show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
     show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
     std::cout << "6. A is killed while it acquires one of five permits. Then B tries.\n";
-    show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{basic, "demo", 5, {long_ttl}, {long_ttl}}));
-    show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{basic, "demo", 5, {long_ttl}}));
+    show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{core, "demo", 5, {long_ttl}, {long_ttl}}));
+    show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{core, "demo", 5, {long_ttl}}));
 
     std::cout << "7. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
-    const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{basic, "demo", 1, {ttl}}; };
+    const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{core, "demo", 1, {ttl}}; };
     const auto numbered = [&](tranca::timespan ttl) {
         return tranca::managed::semaphore{redis, "demo", 1, {.ttl = ttl, .numbered = true}};
     };

@@ -1,8 +1,8 @@
-// Clients increment one counter in Redis with GET and SET under one lock, and the final value is checked. Both tiers
+// Clients increment one counter in Redis with GET and SET under one lock, and the final value is checked. All locks
 // write and release in one round trip with commit(), and px_lock also reads in the acquire with reading().
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

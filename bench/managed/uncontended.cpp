@@ -66,7 +66,7 @@ acquirable make_reader(const client& redis, const std::string& name, const clien
     return shared_mutex{redis, name, {.ttl = settings.lease}}.shared();
 }
 
-// These locks have the same baseline, so they share one workload. basic_px_lock already measures px_lock.
+// These locks have the same baseline, so they share one workload. core_px_lock already measures px_lock.
 const bool uncontended_mutex =
     add_with_peers("uncontended_mutex", {},
                    {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off),

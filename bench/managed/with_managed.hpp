@@ -1,6 +1,6 @@
 #pragma once
 
-// Adapts the client tier to the `library` interface that workloads use.
+// Adapts the managed locks to the `library` interface that workloads use.
 //
 //     with_tranca("tranca", [](const client& redis, const std::string& name, const client_settings& settings) {
 //         return semaphore{redis, name, settings.limit};
@@ -26,7 +26,7 @@ using namespace managed;
 using managed::acquirable;
 using managed::guard;
 
-/// Converts the address, credentials and timeouts of a single server for the client tier.
+/// Converts the address, credentials and timeouts of a single server for managed::client.
 inline endpoint endpoint_of(const tranca::connection_options& server) {
     return {.kind = server.unix_socket.empty() ? endpoint::transport::tcp : endpoint::transport::unix_socket,
             .host = server.host,
@@ -39,7 +39,7 @@ inline endpoint endpoint_of(const tranca::connection_options& server) {
             .command_timeout = server.command_timeout};
 }
 
-/// A lock of the client tier that can also update data, which it does with commit().
+/// A managed lock that can also update data, which it does with commit().
 class committing_lock final : public tranca_lock<acquirable> {
 public:
     committing_lock(client& redis, acquirable primitive) : tranca_lock(std::move(primitive)), redis_(redis) {}

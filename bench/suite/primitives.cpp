@@ -1,7 +1,7 @@
-// One thread acquires and releases each basic primitive. Its baseline sends the same commands through raw hiredis,
+// One thread acquires and releases each core primitive. Its baseline sends the same commands through raw hiredis,
 // except that it runs scripts with the slightly cheaper EVALSHA.
 //
-// In basic_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms, whereas
+// In core_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms, whereas
 // the baseline has a connection per thread.
 
 #include <atomic>
@@ -159,7 +159,7 @@ private:
 };
 
 template <class Primitive>
-Primitive make_basic(connection& redis, const std::string& name, const client_settings& settings) {
+Primitive make_primitive(connection& redis, const std::string& name, const client_settings& settings) {
     if constexpr (std::is_same_v<Primitive, naive_lock>) return {redis, name};
     else if constexpr (std::is_constructible_v<Primitive, connection&, std::string>)
         return {redis, name, {.ttl = settings.lease}};
@@ -171,10 +171,10 @@ bool add_stage(const std::string& title) {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
         const auto redis = std::make_shared<connection>(settings.servers.front());
         return [=](const std::string& name) {
-            return std::make_unique<tranca_lock<Primitive>>(make_basic<Primitive>(*redis, name, settings));
+            return std::make_unique<tranca_lock<Primitive>>(make_primitive<Primitive>(*redis, name, settings));
         };
     };
-    return add("basic_" + title, {},
+    return add("core_" + title, {},
                {raw_hiredis<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
 }
 
@@ -208,7 +208,7 @@ lock_factory make_shared_connection(const client_settings& settings) {
 }
 
 const bool shared_connection =
-    add("basic_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
+    add("core_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
         {raw_hiredis<set_nx_lock>(), {"tranca", make_shared_connection}});
 
 }  // namespace

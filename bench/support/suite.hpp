@@ -1,7 +1,7 @@
 #pragma once
 
 // Registers benchmarks with Google Benchmark. Every file in bench/suite includes this, and those that measure the
-// client tier also include managed/with_managed.hpp.
+// managed locks also include managed/with_managed.hpp.
 //
 //     const bool eight_threads = add("eight_threads", {.threads = 8, .names = 8},
 //                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()});

@@ -1,6 +1,6 @@
 #pragma once
 
-// Adapts the basic tier to the `library` interface that workloads use.
+// Adapts the core to the `library` interface that workloads use.
 
 #include <memory>
 #include <string>
@@ -12,7 +12,7 @@
 
 namespace tranca::bench {
 
-/// Adapts a primitive of either tier.
+/// Adapts a core or managed primitive.
 template <class Primitive>
 class tranca_lock : public lock {
 public:

@@ -66,15 +66,15 @@ class WholeSuite(unittest.TestCase):
             expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca"}
             self.assertLessEqual(expected, libraries.keys())
 
-    def test_basic_primitives_send_as_many_commands_as_their_baselines(self):
-        stages = [workload for workload in self.results if workload.startswith("basic") and workload != "basic_shared_connection"]
+    def test_core_primitives_send_as_many_commands_as_their_baselines(self):
+        stages = [workload for workload in self.results if workload.startswith("core") and workload != "core_shared_connection"]
         self.assertEqual(len(stages), 7)
         for stage in stages:
             for counter in "socket_reads", "commands":
                 self.assertEqual(self.results[stage]["tranca"][counter], self.results[stage][BASELINE][counter], stage)
 
     def test_threads_of_the_baseline_do_not_share_a_connection(self):
-        self.assertEqual(self.results["basic_shared_connection"][BASELINE]["connections"], 16)
+        self.assertEqual(self.results["core_shared_connection"][BASELINE]["connections"], 16)
 
     def test_counters_are_exact(self):
         baseline = self.results["uncontended_mutex"][BASELINE]
@@ -180,7 +180,7 @@ class ExternalServer(unittest.TestCase):
         return suite
 
     def test_removes_only_its_own_keys(self):
-        status, output, errors = run_suite("basic|uncontended|marketplace_1_1", REDIS_URL=self.url)
+        status, output, errors = run_suite("core|uncontended|marketplace_1_1", REDIS_URL=self.url)
         self.assertEqual(status, 0, errors)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
         self.assertNotIn("s3cret", output + errors)
@@ -257,7 +257,7 @@ class Peer(unittest.TestCase):
         results, _ = self.run_peer(self.HANDSHAKE + 4 * (self.RUN + "echo 0 0 0 0 30 10 20;"))
         self.assertEqual(results["hand_over"]["fake"]["p50_us"], 20)
         self.assertIn("tranca_px_lock", results["hand_over"])
-        self.assertNotIn("tranca_px_lock", results["uncontended_mutex"], "basic_px_lock already measures this")
+        self.assertNotIn("tranca_px_lock", results["uncontended_mutex"], "core_px_lock already measures this")
 
     def test_lost_updates_are_reported(self):
         program = temporary_directory(self.addCleanup) / "fake"

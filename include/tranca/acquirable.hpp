@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The interface that all locks and semaphores of the basic tier share.
+/// The interface that all locks and semaphores share.
 
 #include <algorithm>
 #include <chrono>
@@ -25,8 +25,8 @@ struct never_stop {
 
 }  // namespace detail
 
-/// The base class of all basic primitives. Each of them implements its algorithm in try_claim(), and this class adds
-/// waiting, error handling and the guard.
+/// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
+/// adds waiting, error handling and the guard.
 ///
 /// Waiting clients poll, more rarely as time goes on, so they are not served in FIFO order. A busy lock is reported as an
 /// empty guard. A failure is an error that names the key, and whose in_doubt() is true if the lock may remain taken

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The commands that an application passes to either tier.
+/// The commands that an application sends to Redis through tranca.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 
@@ -75,7 +75,7 @@ public:
     arguments(const Range& words) : arguments(std::begin(words), std::end(words)) {}
 };
 
-/// Several Redis commands, for the transaction() and commit() functions of both tiers.
+/// Several Redis commands, for transaction() and commit().
 ///
 /// @code
 /// tranca::command_list writes;

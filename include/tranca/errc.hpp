@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The error codes of both tiers. The exception that carries them is in error.hpp.
+/// The error codes. The exception that carries them is in error.hpp.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 

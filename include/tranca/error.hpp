@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The exceptions of both tiers.
+/// The exceptions that tranca throws.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 
@@ -50,7 +50,7 @@ enum class effect {
     in_doubt,  ///< The command may have run, for example because only its reply was lost.
 };
 
-/// The exception with which both tiers report failures.
+/// The exception with which tranca reports failures.
 ///
 /// @code
 /// #include <iostream>

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The RAII guard of the basic tier.
+/// The RAII guard that all locks and semaphores return.
 
 #include <chrono>
 #include <memory>

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The options of the basic tier. In C++17, assign the fields that you need, or pass just a TTL in braces:
+/// The options of connections and locks. In C++17, assign the fields that you need, or pass just a TTL in braces:
 ///
 /// @code
 /// const tranca::px_lock invoices{connection, "invoices", {30s}};
@@ -39,9 +39,9 @@ struct connection_options {
     int max_connections = 16;  ///< The number of contexts that concurrent requests may open.
 
     /// Parses `host:port`, `redis://user:password@host:port/database` or `unix:///path`. The syntax is that of
-    /// tranca::managed::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
+    /// managed::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
     ///
-    /// @throws error with errc::invalid_url if the URL is malformed or needs the client tier. The message never
+    /// @throws error with errc::invalid_url if the URL is malformed or needs managed::client. The message never
     ///     contains the password.
     [[nodiscard]] static connection_options parse(std::string_view url);
 

@@ -13,12 +13,12 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// The outcome of releasing a guard, in both tiers.
+/// The outcome of releasing a guard.
 enum class release_result {
     released,  ///< The lock was still held and is now free, unless other guards of a recursive_mutex remain.
     expired,   ///< The lease had ended before the release.
     taken,     ///< The key belongs to another owner, and was left alone.
-    unknown,   ///< Redis did not confirm the release. The client tier retries it in the background.
+    unknown,   ///< Redis did not confirm the release. The managed locks retry it in the background.
     not_held,  ///< The guard is empty, was already released, or belongs to the parent process.
 };
 

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The clock and the duration types of both tiers.
+/// The clock and the duration types.
 
 #include <chrono>
 #include <type_traits>

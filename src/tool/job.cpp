@@ -140,7 +140,7 @@ private:
         guardian_.update();
     }
 
-    // The acquire scripts would mistake the sorted set of a basic semaphore for their own, so the key is checked first.
+    // The acquire scripts would mistake the sorted set of a core semaphore for their own, so the key is checked first.
     // The check waits through an outage as an acquire does. Returns what is left of --wait.
     milliseconds check_key() {
         if (options_.limit == 0 && !options_.is_reader && !options_.is_writer) return options_.wait;
@@ -148,7 +148,7 @@ private:
         const auto deadline = managed::detail::deadline_after(options_.wait);
         while (fatal_signal_ == 0) {
             try {
-                reject_basic_semaphore(redis_, key_of(options_), options_);
+                reject_core_semaphore(redis_, key_of(options_), options_);
                 break;
             } catch (const error& failure) {
                 const bool may_retry = has_timeout ? clock::now() < deadline : !is_unreachable(failure.reason());

@@ -21,7 +21,7 @@ std::vector<std::string> prefixes_of(const report_options& options) {
     return {mutex_options{}.prefix, semaphore_options{}.prefix, managed::detail::atomic_semaphore_prefix};
 }
 
-// The ACL of the client tier does not cover atomic semaphores, so access is required only if the user asks for them.
+// The ACL of the managed locks does not cover atomic semaphores, so access is required only if the user asks for them.
 bool is_optional(const std::string& prefix, const report_options& options) {
     return prefix == managed::detail::atomic_semaphore_prefix && options.prefix.empty() &&
            !options.pattern.starts_with(prefix);
@@ -142,8 +142,8 @@ bool is_in_use(const lock_state& lock) { return lock.held() || is_book(lock); }
 bool is_unrecognized(const lock_state& lock) {
     if (!lock.held()) return false;
     const auto& holder = lock.holders.front();
-    const bool has_client_tier_token = holder.since.has_value();
-    return holder.label.empty() || (has_client_tier_token && !holder.remaining);
+    const bool has_managed_token = holder.since.has_value();
+    return holder.label.empty() || (has_managed_token && !holder.remaining);
 }
 
 }  // namespace
@@ -220,11 +220,11 @@ std::optional<lock_state> named_lock(const client& redis, const report_options& 
     if (has_other_data) return std::nullopt;
     if (!is_key && !unreadable.empty())
         print_message(
-            fmt::format("could not check for a basic semaphore: no access to {}", fmt::join(unreadable, " or ")));
+            fmt::format("could not check for a core semaphore: no access to {}", fmt::join(unreadable, " or ")));
     return exact;
 }
 
-void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options) {
+void reject_core_semaphore(const client& redis, const std::string& key, const job_options& options) {
     const std::string advice = "`tranca run` cannot share its permits, so use another name";
     std::vector<std::string> unreadable;
     const auto lock = try_inspect(redis, key, &unreadable);
@@ -246,7 +246,7 @@ void reject_basic_semaphore(const client& redis, const std::string& key, const j
 
 error book_semaphore_error(const std::string& key, const std::string& consequence) {
     return {errc::invalid_argument, escape(key) +
-                                        " belongs to a basic clock_semaphore, fair_semaphore or guarded_semaphore, "
+                                        " belongs to a clock_semaphore, fair_semaphore or guarded_semaphore, "
                                         "which stores neither its limit nor its TTL. " +
                                         consequence};
 }

@@ -35,9 +35,9 @@ using namespace managed;
 /// ambiguous, because locks with that name are held under several prefixes.
 [[nodiscard]] std::optional<lock_state> named_lock(const client& redis, const report_options& options);
 
-/// Throws if acquiring permits in `key` would damage a semaphore of the basic tier or other data, or if the job names an
+/// Throws if acquiring permits in `key` would damage a core semaphore or other data, or if the job names an
 /// atomic semaphore, whose limit it would silently bypass.
-void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options);
+void reject_core_semaphore(const client& redis, const std::string& key, const job_options& options);
 
 /// Returns the error for a key of a book semaphore, which ends with `consequence`.
 [[nodiscard]] error book_semaphore_error(const std::string& key, const std::string& consequence);

@@ -12,7 +12,7 @@
 namespace tranca::testing {
 namespace {
 
-using BasicConnection = core_fixture;
+using Connection = core_fixture;
 
 /// Finds the socket of a connection by the port that the server sees.
 [[nodiscard]] int socket_of(connection& own) {
@@ -28,9 +28,9 @@ using BasicConnection = core_fixture;
     return -1;
 }
 
-TEST_F(BasicConnection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
+TEST_F(Connection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
 
-TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
+TEST_F(Connection, RestoresUserAndDatabaseWhenItReconnects) {
     const acl_user user{server, "app", {"~*", "+@all"}};
     connection own{
         {.unix_socket = server.unix_socket().path, .user = "app", .password = user.password(), .database = 3}};
@@ -41,15 +41,15 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
 }
 
-TEST_F(BasicConnection, ExplainsAUrlThatNeedsTheClientTier) {
+TEST_F(Connection, ExplainsAUrlThatNeedsTheManagedClient) {
     for (const char* const url : {"rediss://:s3cret@a", "redis-sentinel://:s3cret@a,b/m", "redis-cluster://:s3cret@a",
                                   "redis://:s3cret@a?check_every=1s"})
         EXPECT_THAT(error_of([&] { connection{url}; }).what(),
-                    AllOf(HasSubstr("client tier"), Not(HasSubstr("s3cret"))));
+                    AllOf(HasSubstr("tranca::managed::client"), Not(HasSubstr("s3cret"))));
     EXPECT_TRUE(fails_with(errc::invalid_url, [] { connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
 }
 
-TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
+TEST_F(Connection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     const auto idle_seconds = [](connection& own) {
         EXPECT_TRUE(os::has_keepalive(socket_of(own)));
         return os::get_option(socket_of(own), IPPROTO_TCP, TCP_KEEPIDLE);
@@ -65,9 +65,9 @@ TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     EXPECT_EQ(idle_seconds(configured), 77);
 }
 
-TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(socket_of(redis), IPPROTO_TCP, TCP_NODELAY), 0); }
+TEST_F(Connection, DisablesNagle) { EXPECT_NE(os::get_option(socket_of(redis), IPPROTO_TCP, TCP_NODELAY), 0); }
 
-TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
+TEST_F(Connection, KeepsConnectingDespiteSignals) {
     const full_listener unresponsive;
     connection own{{.port = unresponsive.where().port, .connect_timeout = 300ms}};
     const signal_storm storm;
@@ -76,7 +76,7 @@ TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
     EXPECT_GT(storm.count(), 0U);
 }
 
-TEST_F(BasicConnection, ReportsAFailedHandshake) {
+TEST_F(Connection, ReportsAFailedHandshake) {
     connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
     EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { unknown_user.connect(); }));
     const auto password = password_required(server, "s3cret");
@@ -85,33 +85,33 @@ TEST_F(BasicConnection, ReportsAFailedHandshake) {
     EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
 }
 
-TEST_F(BasicConnection, NeedsNoPermissionForPing) {
+TEST_F(Connection, NeedsNoPermissionForPing) {
     const acl_user user{server, "no-ping", {"~*", "+@all", "-ping"}};
     connection limited{user.url()};
     EXPECT_NO_THROW(limited.connect());
 }
 
-TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
+TEST_F(Connection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
     const acl_user user{server, "no-zrem", {"~*", "+@all", "-zrem"}};
     connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
     EXPECT_TRUE(px_lock(limited, "a").try_acquire());
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return clock_semaphore(limited, "b", 1).acquire(); }));
 }
 
-TEST_F(BasicConnection, IsNotInDoubtBeforeAnyClaimWasSent) {
+TEST_F(Connection, IsNotInDoubtBeforeAnyClaimWasSent) {
     redis.command({"PING"});
     server.sigkill();
     EXPECT_FALSE(error_of([&] { return px_lock(redis, "a").acquire(); }).in_doubt());
 }
 
-TEST_F(BasicConnection, NeverPrintsThePassword) {
+TEST_F(Connection, NeverPrintsThePassword) {
     const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
     connection own{{.port = quoting.where().port, .password = "s3cret"}};
     EXPECT_THAT(error_of([&] { own.connect(); }).what(), AllOf(HasSubstr("AUTH"), Not(HasSubstr("s3cret"))));
     EXPECT_THAT(error_of([] { connection{"redis://:s3cret@cache", 6379}; }).what(), Not(HasSubstr("s3cret")));
 }
 
-TEST_F(BasicConnection, RejectsBadOptions) {
+TEST_F(Connection, RejectsBadOptions) {
     const std::vector<connection_options> bad{{.host = ""},
                                               {.host = "a\0b"s},
                                               {.host = "cache:6380,password=s3cret"},
@@ -130,7 +130,7 @@ TEST_F(BasicConnection, RejectsBadOptions) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, [] { connection{connection::context_factory{}}; }));
 }
 
-TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
+TEST_F(Connection, StaysUsableAfterErrorReplies) {
     EXPECT_TRUE(fails_with(errc::server, "unknown command", [&] {
         return redis.transaction({{"NONSENSE"}, {"PING"}});
     }));
@@ -139,7 +139,7 @@ TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
     EXPECT_EQ(element.text(), "x");
 }
 
-TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
+TEST_F(Connection, ReconnectsAfterItsServerWasDemoted) {
     const auto replica = demoted(server);
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));
     proxy.redirect(empty_server(1).tcp());
@@ -147,7 +147,7 @@ TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
 }
 
 // On a Unix socket, the very first write after the peer has closed raises the signal.
-TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
+TEST_F(Connection, DoesNotRaiseSigpipe) {
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
         const unique_context context{::redisConnectUnix(server.unix_socket().path.c_str())};
@@ -163,7 +163,7 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
 }
 
 // The server closes the connection after the first megabyte, and so between two writes.
-TEST_F(BasicConnection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
+TEST_F(Connection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
     redis_server strict;
     strict.checked_command({"CONFIG", "SET", "client-query-buffer-limit", "1048576"});
     child_process child{[&] {
@@ -177,7 +177,7 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
-TEST_F(BasicConnection, SendsALargeRequestDespiteSignals) {
+TEST_F(Connection, SendsALargeRequestDespiteSignals) {
     std::string value;
     for (int i = 0; i < 1'000'000; ++i)
         value += std::to_string(i);
@@ -186,7 +186,7 @@ TEST_F(BasicConnection, SendsALargeRequestDespiteSignals) {
     EXPECT_TRUE(direct.command({"ECHO", value}).text() == value);
 }
 
-TEST_F(BasicConnection, TimesOutWhileSendingALargeRequest) {
+TEST_F(Connection, TimesOutWhileSendingALargeRequest) {
     connection direct{options_for(server.unix_socket(), 300ms)};
     direct.connect();
     const auto silence = frozen(server);
@@ -201,9 +201,9 @@ TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "2 GiB", [&] { return hiredis::encode({command}); }));
 }
 
-TEST_F(BasicConnection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
+TEST_F(Connection, AcceptsAnEmptyPipeline) { EXPECT_THAT(redis.pipeline({}), IsEmpty()); }
 
-TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
+TEST_F(Connection, TimesOutOnScheduleDespiteSignals) {
     connection own{options_for(proxy.where(), 300ms)};
     own.connect();
     proxy.black_hole(direction::to_client);
@@ -213,9 +213,9 @@ TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
     EXPECT_GT(storm.count(), 0U);
 }
 
-TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
+TEST_F(Connection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
 
-TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
+TEST_F(Connection, CallsItsFactoryAgainAfterAFailure) {
     int calls = 0;
     connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};
     const px_lock lock{own, "thing"};
@@ -225,7 +225,7 @@ TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
 }
 
 #ifdef TRANCA_TEST_HIREDIS_SSL
-TEST_F(BasicConnection, UsesTlsThroughAFactory) {
+TEST_F(Connection, UsesTlsThroughAFactory) {
     redis_server secure{{.password = "s3cret", .tls = &certificates()}};
     const auto connect_to = [&](const std::string& host, const std::filesystem::path& authority) {
         return connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
@@ -247,7 +247,7 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 #else
-TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
+TEST_F(Connection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
 #endif
 
 class BorrowedContext : public core_fixture {

@@ -1,4 +1,4 @@
-// The fixture of the basic tier: an empty server, a direct connection, and one through a proxy that can fail.
+// The fixture of the core's tests: an empty server, a direct connection, and one through a proxy that can fail.
 // This header must be valid C++17.
 #pragma once
 

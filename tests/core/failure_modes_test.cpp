@@ -1,4 +1,4 @@
-// The failure mode of each basic primitive, and that the next stage does not have it. verify/interleave searches for
+// The failure mode of each primitive, and that the next stage does not have it. verify/interleave searches for
 // the same failures in every order of the clients' commands.
 #include "core/core_fixture.hpp"
 

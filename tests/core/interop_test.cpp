@@ -1,4 +1,4 @@
-// Mixed use: the basic tier and other clients of the same locks exclude each other.
+// Mixed use: the core and other clients of the same locks exclude each other.
 #include "core/core_fixture.hpp"
 
 namespace tranca::testing {
@@ -7,7 +7,7 @@ namespace {
 using Interop = core_fixture;
 
 // The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
-TEST_F(Interop, BasicTierRespectsHoldersThatUseTheBooksCode) {
+TEST_F(Interop, CoreRespectsHoldersThatUseTheBooksCode) {
     ASSERT_EQ(raw.checked_command({"SETNX", "lock:market:", "theirs"}), 1);
     EXPECT_TRUE((naive_lock{redis, "market:"}.try_acquire().empty()));
 

@@ -1,4 +1,4 @@
-// The behavior that all basic primitives share.
+// The behavior that all primitives share.
 #include <fstream>
 
 #include "core/core_fixture.hpp"
@@ -372,9 +372,9 @@ TYPED_TEST(Lease, RejectsBadDurations) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
 }
 
-using BasicGuard = Primitive<px_lock>;
+using Guard = Primitive<px_lock>;
 
-TEST_F(BasicGuard, MovesItsLockAndReleasesTheOneItReplaces) {
+TEST_F(Guard, MovesItsLockAndReleasesTheOneItReplaces) {
     auto first = lock.acquire();
     auto second = std::move(first);
     EXPECT_EQ(first.release(), release_result::not_held);
@@ -384,14 +384,14 @@ TEST_F(BasicGuard, MovesItsLockAndReleasesTheOneItReplaces) {
     EXPECT_EQ(second.release(), release_result::released);
 }
 
-TEST_F(BasicGuard, ReportsAReleaseAfterItsLeaseEnded) {
+TEST_F(Guard, ReportsAReleaseAfterItsLeaseEnded) {
     auto held = make_on(redis, {.margin = 9'500ms}).acquire();
     std::this_thread::sleep_for(500ms);
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_TRUE(is_free());
 }
 
-TEST_F(BasicGuard, DetachesNoTokenIfItIsFalse) {
+TEST_F(Guard, DetachesNoTokenIfItIsFalse) {
     auto held = make_on(redis, {.margin = 9'500ms}).acquire();
     std::this_thread::sleep_for(500ms);
     EXPECT_EQ(held.detach(), "");
@@ -399,27 +399,27 @@ TEST_F(BasicGuard, DetachesNoTokenIfItIsFalse) {
     EXPECT_TRUE(is_free()) << "the guard still releases its lock";
 }
 
-TEST_F(BasicGuard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
+TEST_F(Guard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
     auto held = lock.acquire();
     proxy.swallow_reply("EVAL");
     EXPECT_EQ(held.release(), release_result::unknown);
 }
 
-TEST_F(BasicGuard, ReportsAnExpiredLeaseDespiteALostReply) {
+TEST_F(Guard, ReportsAnExpiredLeaseDespiteALostReply) {
     auto held = make_on(proxied, {500ms}).acquire();
     const auto next = rival.acquire();
     proxy.swallow_reply("EVAL");
     EXPECT_EQ(held.release(), release_result::taken);
 }
 
-TEST_F(BasicGuard, ReportsALostLockDespiteAClosedConnection) {
+TEST_F(Guard, ReportsALostLockDespiteAClosedConnection) {
     auto held = lock.acquire();
     raw.del("lock:thing");
     proxy.reset_connections();
     EXPECT_EQ(held.release(), release_result::expired);
 }
 
-TEST_F(BasicGuard, ReportsTheOutcomeOfASecondRelease) {
+TEST_F(Guard, ReportsTheOutcomeOfASecondRelease) {
     for (const bool first_one_arrives : {false, true}) {
         auto held = lock.acquire();
         proxy.refuse_connections();
@@ -431,7 +431,7 @@ TEST_F(BasicGuard, ReportsTheOutcomeOfASecondRelease) {
     }
 }
 
-TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
+TEST_F(Guard, StaysWithTheParentAfterFork) {
     auto held = lock.acquire();
     child_process child{[&] {
         EXPECT_FALSE(held);
@@ -444,9 +444,9 @@ TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
 }
 
 #ifdef TRANCA_EXAMPLES
-using BasicExamples = core_fixture;
+using Examples = core_fixture;
 
-TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
+TEST_F(Examples, WaitForTheLockAndReleaseIt) {
     for (const std::string name : {"/first_lock", "/borrowed_context"}) {
         auto held = px_lock{redis, "invoices"}.acquire();
         auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
@@ -457,7 +457,7 @@ TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
     }
 }
 
-TEST_F(BasicExamples, LimitEachAccountToFiveCalls) {
+TEST_F(Examples, LimitEachAccountToFiveCalls) {
     const temporary_directory directory;
     const auto log = directory.path() / "output";
     auto example =

@@ -1,4 +1,4 @@
-// The semaphores of the basic tier: their limits, expiry, crashes, and the helper lock of a guarded_semaphore.
+// The semaphores: their limits, expiry, crashes, and the helper lock of a guarded_semaphore.
 #include "core/core_fixture.hpp"
 #include "support/shared_memory.hpp"
 

@@ -15,7 +15,7 @@ static_assert(!std::is_convertible_v<char, argument> && !std::is_convertible_v<b
 static_assert(!std::is_convertible_v<std::chrono::seconds, argument>, "EXPIRE and PEXPIRE have different units");
 static_assert(!std::is_convertible_v<double, argument> && !std::is_convertible_v<std::nullptr_t, argument>);
 
-/// Calls transaction() on a guard of either tier with each spelling of a list.
+/// Calls transaction() on a core or managed guard with each spelling of a list.
 template <class Guard>
 void expect_each_list_spelling_to_work(Guard held) {
     const std::string name = "n";

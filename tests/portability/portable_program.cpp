@@ -197,7 +197,7 @@ void async() {
     REQUIRE(eventually([&] { return !is_taken(redis); }));
 }
 
-void basic_tier() {
+void core_locks() {
     using namespace tranca;
     const auto where = tranca::managed::endpoint::parse(url);
     connection redis{
@@ -268,7 +268,7 @@ int main(int argc, char** argv) try {
                                                       {"stop_token", stop_token},
                                                       {"threads", threads},
                                                       {"async", async},
-                                                      {"basic_tier", basic_tier},
+                                                      {"core_locks", core_locks},
                                                       {"exit", hold_until_exit},
                                                       {"exit_during_work", exit_during_work},
                                                       {"refused", refused}};

@@ -9,7 +9,7 @@
 
 namespace tranca::testing {
 
-/// Returns the hash slot of a key, like CLUSTER KEYSLOT. The tests of the basic tier cannot use the library's function.
+/// Returns the hash slot of a key, like CLUSTER KEYSLOT. The tests of the core cannot use the library's function.
 [[nodiscard]] inline unsigned key_slot(std::string_view key) {
     const auto open = key.find('{'), close = key.find('}', open);
     if (close != key.npos && close > open + 1) key = key.substr(open + 1, close - open - 1);

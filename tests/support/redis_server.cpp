@@ -197,7 +197,7 @@ void redis_server::set_password(const std::string& password) {
 void redis_server::clear() {
     process_.resume();
     if (!process_.running()) start_again();
-    command({"CLIENT", "UNPAUSE"});  // May fail, because the basic tier is also tested on Redis 6.0, which lacks it.
+    command({"CLIENT", "UNPAUSE"});  // May fail, because the core is also tested on Redis 6.0, which lacks it.
     // A client from the previous test may still be releasing locks in the background.
     static_cast<void>(eventually(std::chrono::seconds{2}, [&] { return foreign_connections() == 0; }));
     checked_command({"FLUSHALL"});

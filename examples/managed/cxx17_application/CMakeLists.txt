@@ -1,4 +1,4 @@
-# A C++17 application that uses the client tier. Linking tranca privately limits C++20 to lock_service.cpp.
+# A C++17 application that uses the managed locks. Linking tranca privately limits C++20 to lock_service.cpp.
 set(CMAKE_CXX_STANDARD 17)
 
 add_library(lock_service STATIC lock_service.cpp)

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on the application's own hiredis context. This header is optional, and includes the whole tier.
+/// Runs tranca on the application's own hiredis context. This header is optional, and includes the whole core.
 
 #include <memory>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on any Redis client of the application. This header is optional, and includes the whole tier.
+/// Runs tranca on any Redis client of the application. This header is optional, and includes the whole core.
 
 #include <functional>
 #include <memory>

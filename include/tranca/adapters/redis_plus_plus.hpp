@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs the basic tier on redis-plus-plus. This header is optional, and includes the whole tier.
+/// Runs tranca on redis-plus-plus. This header is optional, and includes the whole core.
 
 #include <string_view>
 #include <vector>

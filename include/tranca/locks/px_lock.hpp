@@ -14,7 +14,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
+/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the core lock to use in production, and
 /// it can share a key with any other client that follows the same pattern.
 ///
 /// @code
@@ -23,7 +23,7 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
-/// guard::commit() fixes this for data in the same Redis. For other data, tranca::managed::mutex has a fencing token, by which
+/// guard::commit() fixes this for data in the same Redis. For other data, managed::mutex has a fencing token, by which
 /// the resource can reject that write.
 ///
 /// Threads may share an object of this class.

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The interface that all locks and semaphores of the client tier share.
+/// The interface that all managed locks and semaphores share.
 
 #include <tranca/managed/detail/config.hpp>
 
@@ -22,11 +22,11 @@ namespace detail {
 class lock;
 }  // namespace detail
 
-/// The base class of all locks and semaphores of the client tier.
+/// The base class of all managed locks and semaphores.
 ///
 /// @code
 /// const tranca::managed::mutex invoices{redis, "invoices"};
-/// if (tranca::managed::guard held = invoices.try_acquire_for(5s)) do_work();  // Skipped if the lock stays busy for 5 s.
+/// if (tranca::managed::guard held = invoices.try_acquire_for(5s)) do_work();  // Skipped if it stays busy for 5 s.
 /// @endcode
 ///
 /// A busy lock is reported as an empty guard, whereas a failure throws an error that names the key. A wait continues
@@ -119,16 +119,16 @@ public:
     [[nodiscard]] const key& main_key() const noexcept;
 
     /// Deleted because std::lock_guard and similar types need the lockable adapter.
-    void lock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
+    void lock() const = delete;  // Wrap the lock in a lockable.
 
     /// Deleted in favor of guard::release() and lockable::unlock().
-    void unlock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
+    void unlock() const = delete;  // Wrap the lock in a lockable.
 
     /// Deleted in favor of try_acquire() and lockable::try_lock().
-    bool try_lock() const = delete;  // Wrap the lock in a tranca::managed::lockable.
+    bool try_lock() const = delete;  // Wrap the lock in a lockable.
 
     /// Deleted because std::shared_lock needs the lockable adapter.
-    void lock_shared() const = delete;  // Wrap the lock in a tranca::managed::lockable.
+    void lock_shared() const = delete;  // Wrap the lock in a lockable.
 
 protected:
     /// @cond INTERNAL

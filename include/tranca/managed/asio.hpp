@@ -169,7 +169,7 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
 /// loop.run();
 /// @endcode
 ///
-/// The completion signature is `void(std::exception_ptr, tranca::managed::async::guard)`. An empty guard without an exception
+/// The completion signature is `void(std::exception_ptr, async::guard)`. An empty guard without an exception
 /// means that the lock stayed busy until the timeout. A cancellation of any type completes the operation with a
 /// `system_error` for `operation_aborted`, and releases the lock if it has been granted in the meantime.
 ///
@@ -254,7 +254,7 @@ net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_
 ///
 /// @param primitive The lock or semaphore to acquire.
 /// @param wait The timeout for acquiring, as for async_acquire().
-/// @param body A coroutine that takes a `tranca::managed::async::guard&`. It runs on a strand.
+/// @param body A coroutine that takes an `async::guard&`. It runs on a strand.
 /// @return true if the body ran, or false if the lock stayed busy until the timeout.
 /// @throws lease_lost if the lease is lost before the body finishes. Otherwise, exceptions from the body propagate.
 /// @throws error if acquiring fails.

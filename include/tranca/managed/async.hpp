@@ -22,10 +22,11 @@
 ///
 /// const tranca::managed::mutex invoices{redis, "invoices"};
 /// tranca::managed::async::event_queue events;
-/// tranca::managed::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, tranca::managed::async::guard held) {
+/// const auto on_acquired = [](std::exception_ptr failure, tranca::managed::async::guard held) {
 ///     if (failure) std::rethrow_exception(failure);
 ///     if (held) do_work();
-/// });
+/// };
+/// tranca::managed::async::acquire(invoices, 5s, events.executor(), on_acquired);
 ///
 /// pollfd ready{events.descriptor(), POLLIN, 0};  // Normally, your event loop watches this descriptor.
 /// if (poll(&ready, 1, -1) == 1) events.run();
@@ -49,7 +50,7 @@ using executor = std::function<void(std::function<void()>)>;
 
 /// A guard whose destructor does not block, because the client's I/O thread sends the release.
 ///
-/// The accessors and the thread safety are those of tranca::managed::guard.
+/// The accessors and the thread safety are those of managed::guard.
 class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard
     : private tranca::managed::guard {
 public:
@@ -105,7 +106,7 @@ public:
     /// @throws error with errc::no_resources if the callback thread cannot be started. The lock is then still held.
     void release(executor where, std::function<void(release_result)> done);
 
-    /// Moves the lock into a tranca::managed::guard, whose destructor may block. This does not contact Redis.
+    /// Moves the lock into a managed::guard, whose destructor may block. This does not contact Redis.
     [[nodiscard]] tranca::managed::guard to_blocking()&& noexcept { return std::move(*this); }
 };
 

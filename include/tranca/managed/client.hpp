@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The Redis client that all locks and semaphores of the client tier use.
+/// The Redis client that all managed locks and semaphores use.
 
 #include <tranca/arguments.hpp>
 #include <tranca/managed/detail/config.hpp>

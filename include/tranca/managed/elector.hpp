@@ -61,7 +61,7 @@ struct elector_options {
 /// - After such data loss, or if the server's clock is set back, term numbers may fail to increase, and leader() may
 ///   not report the leader until its next term.
 ///
-/// The leader holds the tranca::managed::mutex of the same name and publishes its address in a second key. That key expires
+/// The leader holds the mutex of the same name and publishes its address in a second key. That key expires
 /// client_options::max_clock_setback after a resignation, but remains if the last leader crashed.
 ///
 /// This class is thread-safe.

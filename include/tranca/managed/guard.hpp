@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The RAII guard of the client tier.
+/// The RAII guard that all managed locks and semaphores return.
 
 #include <tranca/arguments.hpp>
 #include <tranca/managed/detail/config.hpp>

@@ -27,7 +27,7 @@ namespace tranca::inline TRANCA_ABI::managed {
 class client;
 
 namespace detail {
-/// The default prefix of atomic_semaphore, repeated here because the tiers do not include each other.
+/// The default prefix of atomic_semaphore, repeated here so that this header does not need the core's primitives.
 inline constexpr const char* atomic_semaphore_prefix = "atomic-semaphore:";
 }  // namespace detail
 
@@ -39,14 +39,13 @@ enum class lock_mode {
 
 /// Describes one holder of a lock or semaphore.
 struct lock_holder {
-    /// The holder's label, which is `host:pid` in the basic tier. It is empty if the lock was taken by another
-    /// library.
+    /// The holder's label, which is `host:pid` for a core lock. It is empty if the lock was taken by another library.
     std::string label{};
 
     /// The time until the lease expires unless it is renewed, or empty if the key has no TTL.
     std::optional<milliseconds> remaining{};
 
-    /// The time at which the holder requested the lock, by its own clock. Only the client tier records this.
+    /// The time at which the holder requested the lock, by its own clock. Only managed locks record this.
     std::optional<std::chrono::system_clock::time_point> since{};
 
     /// The mode, which is `shared` only for a reader of a shared_mutex.
@@ -76,8 +75,8 @@ struct lock_state {
     /// The type of primitive that a key represents.
     enum class kind {
         mutex,             ///< Any lock that is a string key, including those of other libraries.
-        semaphore,         ///< A tranca::managed::semaphore.
-        shared_mutex,      ///< A tranca::managed::shared_mutex.
+        semaphore,         ///< A managed::semaphore.
+        shared_mutex,      ///< A managed::shared_mutex.
         atomic_semaphore,  ///< A atomic_semaphore.
 
         /// A key of a semaphore from *Redis in Action*: clock_semaphore, fair_semaphore or

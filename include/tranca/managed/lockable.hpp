@@ -37,7 +37,7 @@ class shared_mutex;
 ///
 /// **Limits**
 /// - `std::unique_lock::owns_lock()` stays true after the lease is lost, so use lost() or require() instead.
-/// - If coroutines or fibers share the object, unlock() may release the wrong lease. They should use a tranca::managed::guard.
+/// - If coroutines or fibers share the object, unlock() may release the wrong lease. They should use a guard.
 /// - Unless it wraps a recursive_mutex, the lock is not reentrant. Locking a mutex twice on one thread deadlocks, and
 ///   so does a std::scoped_lock over two adapters for the same mutex.
 /// - A std::scoped_lock over several adapters is slow under contention, because it relies on try_lock(), which fails

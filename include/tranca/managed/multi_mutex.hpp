@@ -26,13 +26,13 @@ class client;
 /// @endcode
 ///
 /// **Guarantees**
-/// - Each name is the tranca::managed::mutex of that name, and the guard is lost as soon as any one of them is.
+/// - Each name is the mutex of that name, and the guard is lost as soon as any one of them is.
 /// - Each name has its own fencing token. Do not combine them, because their maximum is not a valid fencing token.
 /// - If all names are free, acquiring takes one round trip, even in a Cluster.
 /// - A waiter queues for one name after another in sorted order, so it does not starve.
 ///
 /// **Limits**
-/// - The limits of tranca::managed::mutex apply.
+/// - The limits of `mutex` apply.
 /// - An unsuccessful caller may hold some of the names temporarily. A single attempt releases them immediately. A
 ///   waiter keeps those that sort before the one it is waiting for, initially for up to 500 ms, and twice as long each
 ///   time it starts over. The waiting thread renews them regardless of the lease options, so they expire after one TTL

@@ -19,13 +19,13 @@ class client;
 ///
 /// @code
 /// const tranca::managed::mutex invoices{redis, "invoices"};
-/// const tranca::managed::guard held = invoices.acquire();  // Waits for the lock, and releases it at the end of the scope.
+/// const tranca::managed::guard held = invoices.acquire();  // Waits for the lock, and releases it on scope exit.
 /// write_to_storage(held.fence().value());
 /// @endcode
 ///
 /// **Guarantees**
 /// - An uncontended acquire and a release take one round trip each.
-/// - A release hands the lock to the next waiter in FIFO order, with the exceptions that tranca::managed::fairness describes.
+/// - A release hands the lock to the next waiter in FIFO order, with the exceptions that managed::fairness describes.
 /// - A waiter that was killed is skipped. A stalled one delays the others by one TTL, but by no more than 10 s.
 /// - If a client stops receiving replies, a grant that it never saw blocks the others for at most two TTLs.
 /// - The lease is renewed in the background. If that fails, the guard::lost() stop token is triggered before the key

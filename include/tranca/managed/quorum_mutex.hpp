@@ -48,7 +48,7 @@ concept owns_clients =
 /// - Waiters queue in FIFO order on one master, on which all clients agree.
 ///
 /// **Limits**
-/// - The limits of tranca::managed::mutex apply, and all clocks must run at about the same rate.
+/// - The limits of `mutex` apply, and all clocks must run at about the same rate.
 /// - The ACL user needs the same permissions on all masters, because otherwise it may not reach a majority.
 /// - There can be two holders if masters restart without their data while the lock is held. Either keep a failed master
 ///   down for the longest TTL, or use `appendfsync always`.

@@ -14,7 +14,7 @@ namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
-/// A reentrant mutex, which the thread that holds it may acquire again. In Redis, it is the tranca::managed::mutex of the same
+/// A reentrant mutex, which the thread that holds it may acquire again. In Redis, it is the managed::mutex of the same
 /// name, and it has the same guarantees and limits.
 ///
 /// @code
@@ -32,8 +32,9 @@ class client;
 /// are equivalent to guard::release(). Reentering a lost lease throws lease_lost until all its guards are released.
 ///
 /// **Limits**
-/// - The lock is not reentrant through another client, a tranca::managed::mutex, or another copy of the library, as in a plugin.
-/// - Fibers on one thread, such as those of Boost.Fiber, do not exclude each other. Use a tranca::managed::mutex with fibers.
+/// - The lock is not reentrant through another client, a managed::mutex, or another copy of the library, as in a
+///   plugin.
+/// - Fibers on one thread, such as those of Boost.Fiber, do not exclude each other. Use a managed::mutex with fibers.
 /// - Coroutines are not supported, because they share and switch threads. The asynchronous functions reject this class
 ///   at compile time, or with errc::invalid_argument if it is passed as an acquirable.
 ///

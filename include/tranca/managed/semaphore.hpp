@@ -31,7 +31,7 @@ class client;
 /// - The server records the limit, and rejects a client that declares a different one with errc::limit_differs.
 ///
 /// **Limits**
-/// - The limits of tranca::managed::mutex apply, and permits have a fencing token only with semaphore_options::numbered.
+/// - The limits of `mutex` apply, and permits have a fencing token only with semaphore_options::numbered.
 /// - The recorded limit expires client_options::max_clock_setback after the last lease would have ended, and at most
 ///   twice that time after the last release.
 /// - If a waiter for several permits is killed, smaller requests behind it may wait up to 3 s longer.

@@ -59,7 +59,7 @@ private:
 ///   previous writer's, so a resource that also checks reads can reject a stale writer.
 ///
 /// **Limits**
-/// - The limits of tranca::managed::mutex apply.
+/// - The limits of `mutex` apply.
 /// - The key is a sorted set, so it cannot be shared with a mutex or another lock that uses a string key.
 /// - If a failover loses the last writer, a reader that joins existing readers may not get a larger fencing token.
 /// - If a waiting writer is killed, the readers behind it may wait up to 3 s longer.

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The implementation of the client tier, for programs that do not link the compiled library.
+/// The implementation of the managed locks, for programs that do not link the compiled library.
 ///
 /// Include this header in exactly one source file, and link hiredis and fmt:
 ///

@@ -14,7 +14,7 @@
 /// Helpers for testing programs that use tranca.
 namespace tranca::inline TRANCA_ABI::managed::testing {
 
-/// An in-memory lock for unit tests of code that takes a `const tranca::managed::acquirable&`. It needs no server, and simulates
+/// An in-memory lock for unit tests of code that takes a `const acquirable&`. It needs no server, and simulates
 /// rare failures on demand.
 ///
 /// @code
@@ -91,7 +91,7 @@ public:
     /// Servers cannot be copied or moved.
     temporary_redis& operator=(const temporary_redis&) = delete;
 
-    /// Returns the URL to pass to tranca::managed::client.
+    /// Returns the URL to pass to a client.
     [[nodiscard]] std::string url() const;
 
     /// Returns the server's process ID. Send it SIGSTOP to simulate a hang, and SIGCONT to resume it.

@@ -34,7 +34,7 @@ struct scope_end {
 /// that matters, use guard::commit() or fairness::strict.
 ///
 /// @param primitive The lock or semaphore to acquire.
-/// @param body A function that takes either a `tranca::managed::guard&` or no arguments. Its exceptions propagate.
+/// @param body A function that takes either a `guard&` or no arguments. Its exceptions propagate.
 /// @param stop Cancels the wait for the lock, but not the function.
 /// @return the result of `body`.
 /// @throws lease_lost if the lease ended before `body` returned, or if the release finds the lock gone or taken. It is

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// The interface that the semaphores of the basic tier share.
+/// The interface that all semaphores share.
 
 #include <cstdint>
 #include <memory>
@@ -12,7 +12,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// The base class of the four basic semaphores, which admit a limited number of holders at a time.
+/// The base class of the four semaphores, which admit a limited number of holders at a time.
 ///
 /// Threads may share an object of this class.
 class counting_semaphore : public acquirable {

@@ -17,7 +17,7 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
--- The member formats of a semaphore, a shared_mutex, an additional permit, and the basic tier.
+-- The member formats of a semaphore, a shared_mutex, an additional permit, and the core's semaphores.
 local TOKEN = '^' .. string.rep('%x', 32)
 local function is_permit(member)
   return member:find(TOKEN .. '|%d+[pn]?|')

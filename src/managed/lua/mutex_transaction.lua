@@ -14,7 +14,7 @@ for i = 1, lock_count do
   end
 end
 
--- The basic tier has the same loop in common/scripted_transaction.hpp.
+-- The core has the same loop in detail/protocol/scripted_transaction.hpp.
 local replies = {}
 local at = 3 + lock_count
 while at <= #ARGV do

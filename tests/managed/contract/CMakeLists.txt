@@ -1,4 +1,4 @@
-# Tests of the guarantees that all client-tier primitives share. primitives.cpp lists the primitives under test.
+# Tests of the guarantees that all managed primitives share. primitives.cpp lists the primitives under test.
 add_library(contract_fixtures STATIC contract.cpp primitives.cpp deployment.cpp)
 tranca_test_code(contract_fixtures)
 

@@ -157,7 +157,7 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
     EXPECT_GT(milliseconds{raw.pttl(helper_key("lock:b", "state"))}, 2h);
 }
 
-TEST_F(LockState, FindsAndForceReleasesBasicHolders) {
+TEST_F(LockState, FindsAndForceReleasesCoreHolders) {
     tranca::connection connection{{.port = server.port()}};
     auto permit = tranca::atomic_semaphore{connection, "}{", 5}.acquire();
     auto held = tranca::px_lock{connection, "a"}.acquire();

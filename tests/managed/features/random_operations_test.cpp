@@ -275,7 +275,7 @@ private:
         }
     }
 
-    // The basic tier shares the key. Its guard lasts for only one step, so the fault comes after the acquire.
+    // The core shares the key. Its guard lasts for only one step, so the fault comes after the acquire.
     void write_under_px_lock(actor& self) {
         note("px_lock");
         tranca::connection redis{self.links.front().url()};

@@ -1,4 +1,4 @@
-// guard::transaction() and guard::commit(), which mean the same in both tiers.
+// guard::transaction() and guard::commit(), which mean the same in the core and the managed locks.
 #include "core/core_fixture.hpp"
 #include "core/spellings.hpp"
 #include "managed/features/mutex_fixture.hpp"
@@ -8,15 +8,15 @@ namespace {
 
 [[nodiscard]] command_match transaction_call() { return matching_regex(" INCR "); }
 
-struct on_basic_connection {
-    explicit on_basic_connection(const address& server) : redis(options_for(server, 1s)) {}
+struct on_core_connection {
+    explicit on_core_connection(const address& server) : redis(options_for(server, 1s)) {}
 
     tranca::connection redis;
     tranca::px_lock lock{redis, "thing"};
 };
 
-struct on_basic_pool {
-    explicit on_basic_pool(const address& server) : pool(server, 2) {}
+struct on_core_pool {
+    explicit on_core_pool(const address& server) : pool(server, 2) {}
 
     context_pool pool;
     tranca::connection redis{pool.adapter()};
@@ -52,7 +52,7 @@ protected:
     Holder holder{proxy.where()};
     decltype(holder.lock.acquire()) held = holder.lock.acquire();
 };
-using transaction_holders = ::testing::Types<on_basic_connection, on_basic_pool, on_client<mutex>,
+using transaction_holders = ::testing::Types<on_core_connection, on_core_pool, on_client<mutex>,
                                              on_client<recursive_mutex>, on_client<multi_mutex>>;
 TYPED_TEST_SUITE(GuardTransaction, transaction_holders);
 

@@ -1,12 +1,12 @@
-// Tests that compare the client tier with the basic tier, or use both on the same lock.
+// Tests that compare the managed locks with the core, or use both on the same lock.
 #include "core/core_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using BasicConnection = core_fixture;
+using CoreConnection = core_fixture;
 
-TEST_F(BasicConnection, AcceptsTheSameAddressesAsTheClientTier) {
+TEST_F(CoreConnection, AcceptsTheSameAddressesAsTheManagedClient) {
     const acl_user user{server, "app", {"~*", "+@all"}};
     const auto tcp = server.tcp().text();
     for (const auto& url : {tcp, "redis://%61pp:" + user.password() + "@" + tcp + "/3?command_timeout=5s",
@@ -36,13 +36,13 @@ TEST(Host, IsRejectedIfItsEnvironmentVariableIsUnset) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "host", [&] { tranca::connection{unset, 6379}; }));
 }
 
-// The client tier fixes the failure modes of the last lock and the last semaphore.
-class ClientTier : public core_fixture {
+// The managed locks fix the failure modes of the last lock and the last semaphore.
+class ManagedLocks : public core_fixture {
 protected:
     const client first{proxy.url()}, second{server.url()};
 };
 
-TEST_F(ClientTier, RejectsTheWriteOfAPausedHolder) {
+TEST_F(ManagedLocks, RejectsTheWriteOfAPausedHolder) {
     const auto paused = mutex{first, "thing"}.acquire();
     raw.del("lock:thing");
     const auto next = mutex{second, "thing"}.acquire();
@@ -50,7 +50,7 @@ TEST_F(ClientTier, RejectsTheWriteOfAPausedHolder) {
     EXPECT_FALSE(fenced_write(first, "ledger", *paused.fence(), "paused"));
 }
 
-TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
+TEST_F(ManagedLocks, SemaphoreHasNoSecondStepToOvertake) {
     const semaphore permits{first, "thing", 1};
     permits.acquire().release();
     proxy.forget_commands();
@@ -58,18 +58,18 @@ TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
     EXPECT_EQ(proxy.commands().size(), 1U);
 }
 
-// The release of a basic lock notifies nobody, which a waiter has to infer from the owner token.
-TEST_F(ClientTier, MutexPollsForAPxLock) {
-    auto basic_holder = tranca::px_lock{redis, "thing", {60s}}.acquire();
-    EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_label() + ':' + std::to_string(::getpid())));
-    const auto releaser = call_after(500ms, [&] { basic_holder.release(); });
+// The release of a core lock notifies nobody, which a waiter has to infer from the owner token.
+TEST_F(ManagedLocks, MutexPollsForAPxLock) {
+    auto core_holder = tranca::px_lock{redis, "thing", {60s}}.acquire();
+    EXPECT_THAT(core_holder.owner_token(), HasSubstr(os::host_label() + ':' + std::to_string(::getpid())));
+    const auto releaser = call_after(500ms, [&] { core_holder.release(); });
     EXPECT_TRUE(takes_between(400ms, 1'500ms, [&] { EXPECT_TRUE(mutex(second, "thing").try_acquire_for(10s)); }));
 }
 
-TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {
-    auto basic_holder = tranca::px_lock{redis, "thing"}.acquire();
+TEST_F(ManagedLocks, MutexSharesItsKeyWithPxLock) {
+    auto core_holder = tranca::px_lock{redis, "thing"}.acquire();
     EXPECT_TRUE(mutex(second, "thing").try_acquire().empty());
-    basic_holder.release();
+    core_holder.release();
     const auto held = mutex{second, "thing"}.try_acquire();
     EXPECT_TRUE(held);
     EXPECT_TRUE(tranca::px_lock(redis, "thing").try_acquire().empty());

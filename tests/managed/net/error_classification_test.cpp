@@ -1,4 +1,4 @@
-// Both tiers report the same failure with the same reason(), temporary() and in_doubt().
+// The core and the managed locks report the same failure with the same reason(), temporary() and in_doubt().
 #include "core/core_fixture.hpp"
 
 namespace tranca::testing {
@@ -172,7 +172,7 @@ protected:
             GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
         lock.acquire().release();
         const auto cause = expected.cause(server, proxy);
-        std::this_thread::sleep_for(200ms);  // The client tier checks only an idle connection for a close.
+        std::this_thread::sleep_for(200ms);  // A managed client checks only an idle connection for a close.
         const auto failure = error_of([&] {
             if (expected.commands.empty()) lock.try_acquire().release();
             else run(expected.commands);
@@ -190,7 +190,7 @@ protected:
 INSTANTIATE_TEST_SUITE_P(, ErrorClassification, ::testing::ValuesIn(classified_failures()),
                          ::testing::PrintToStringParamName());
 
-TEST_P(ErrorClassification, InTheBasicTier) {
+TEST_P(ErrorClassification, InTheCore) {
     tranca::connection redis{url};
     check(tranca::px_lock{redis, "thing"}, [&](const operation& commands) {
         if (commands.size() == 1) redis.command(commands.front());
@@ -198,7 +198,7 @@ TEST_P(ErrorClassification, InTheBasicTier) {
     });
 }
 
-TEST_P(ErrorClassification, InTheClientTier) {
+TEST_P(ErrorClassification, InTheManagedLocks) {
     client redis{url};
     check(mutex{redis, "thing"}, [&](const operation& commands) {
         if (commands.size() == 1) redis.command(commands.front());

@@ -1,4 +1,4 @@
-// Test helpers that use the client tier.
+// Test helpers that use the managed locks.
 #pragma once
 
 #include <tranca/managed.hpp>

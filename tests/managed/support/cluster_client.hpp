@@ -1,4 +1,4 @@
-// cluster_fixture, together with what the Cluster tests of the client tier need.
+// cluster_fixture, together with what the Cluster tests of the managed locks need.
 #pragma once
 
 #include <tranca/managed/detail/topology/slot_map.hpp>

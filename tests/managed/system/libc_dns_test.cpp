@@ -102,14 +102,14 @@ TEST_F(ConnectionAddresses, TimeOutIfAllAreUnreachable) {
         1s, 2s, [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed); }));
 }
 
-TEST_F(ConnectionAddresses, AreAllTriedByTheBasicTier) {
+TEST_F(ConnectionAddresses, AreAllTriedByTheCore) {
     const full_listener unresponsive;
     resolve_names_to({static_cast<std::uint16_t>(free_port()), unresponsive.where().port, server.port()});
     tranca::connection redis{{.host = "third-works.example", .connect_timeout = 60s}};
     EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
 }
 
-TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
+TEST_F(ConnectionAddresses, AreNotMixedInACorePool) {
     auto& other = empty_server(1);
     resolve_names_to({server.port(), other.port()});
     tranca::connection redis{"two-servers.example", 6379};
@@ -123,7 +123,7 @@ TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
     EXPECT_EQ(redis.command({"GET", "a"}).text(), "8");
 }
 
-TEST_F(ConnectionAddresses, AreNotLeftByABasicConnectionAfterATimeout) {
+TEST_F(ConnectionAddresses, AreNotLeftByACoreConnectionAfterATimeout) {
     resolve_names_to({server.port(), empty_server(1).port()});
     raw.set("lock:a", "another program");
     tranca::connection redis{{.host = "two-servers.example", .command_timeout = 500ms}};
@@ -131,7 +131,7 @@ TEST_F(ConnectionAddresses, AreNotLeftByABasicConnectionAfterATimeout) {
     EXPECT_TRUE(tranca::px_lock(redis, "a").try_acquire().empty());
 }
 
-TEST_F(ConnectionAddresses, AreTriedFromTheFirstAgainAfterABasicConnectionHasMetAReplica) {
+TEST_F(ConnectionAddresses, AreTriedFromTheFirstAgainAfterACoreConnectionHasMetAReplica) {
     const fake_server replica{always_error("READONLY You can't write against a replica.")};
     tcp_proxy master{server.tcp()};
     resolve_names_to({master.where().port, replica.where().port});
@@ -176,7 +176,7 @@ TEST_F(ConnectionAddresses, ThatRejectTheLoginAreNotUsedAfterAStall) {
     std::this_thread::sleep_for(500ms);
     try_both(has_succeeded);
 
-    // A basic connection would move to the second address now, because it requires all to lead to the same server.
+    // A core connection would move to the second address now, because it requires all to lead to the same server.
     auto outage = unreachable(server);
     for (int round = 0; round < 4; ++round)
         EXPECT_TRUE(error_of([&] { return mutex(redis, "a").try_acquire(); }).temporary());

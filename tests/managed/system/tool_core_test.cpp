@@ -1,4 +1,4 @@
-// Tests the CLI on the keys of the basic tier.
+// Tests the CLI on the keys of the core.
 #include <unistd.h>
 
 #include <tranca/managed/detail/topology/slot_map.hpp>
@@ -10,7 +10,7 @@
 namespace tranca::testing {
 namespace {
 
-class ToolOnBasicTier : public Tool {
+class ToolOnCore : public Tool {
 protected:
     /// Runs the CLI, checks its exit code, and returns its output.
     std::string output_of(const words& arguments, int code = 0) {
@@ -25,7 +25,7 @@ protected:
     const std::string explanation = "neither its limit nor its TTL";
 };
 
-TEST_F(ToolOnBasicTier, ShowsAndBreaksLocksAndAtomicSemaphores) {
+TEST_F(ToolOnCore, ShowsAndBreaksLocksAndAtomicSemaphores) {
     const auto check = [&](const tranca::acquirable& lock, const std::string& name) {
         auto held = lock.acquire();
         EXPECT_THAT(output_of({"show", name}), HasSubstr(pid + ", expires in"));
@@ -43,7 +43,7 @@ TEST_F(ToolOnBasicTier, ShowsAndBreaksLocksAndAtomicSemaphores) {
     }
 }
 
-TEST_F(ToolOnBasicTier, ReportsIncludeEveryKind) {
+TEST_F(ToolOnCore, ReportsIncludeEveryKind) {
     const std::array guards{tranca::px_lock{redis, "a"}.acquire(), tranca::atomic_semaphore{redis, "b", 5}.acquire(),
                             tranca::fair_semaphore{redis, "semaphore:c", 5}.acquire()};
     EXPECT_THAT(output_of({"list"}), AllOf(HasSubstr("lock:a  (mutex)"), HasSubstr("b  (atomic_semaphore of 5)"),
@@ -56,7 +56,7 @@ TEST_F(ToolOnBasicTier, ReportsIncludeEveryKind) {
     EXPECT_THAT(output_of({"audit"}, 1), HasSubstr("lock:x:counter never expires"));
 }
 
-TEST_F(ToolOnBasicTier, ShowsButNeverChangesABookSemaphore) {
+TEST_F(ToolOnCore, ShowsButNeverChangesABookSemaphore) {
     for (const auto& [prefix, name] : std::vector<std::pair<std::string, std::string>>{
              {"", "a"}, {"", "{b}"}, {"", "lock:c"}, {"", "semaphore:d"}, {"semaphore:", "e"}}) {
         const tranca::guarded_semaphore calls{redis, prefix + name, 1, {.ttl = 1h}};
@@ -75,7 +75,7 @@ TEST_F(ToolOnBasicTier, ShowsButNeverChangesABookSemaphore) {
     }
 }
 
-TEST_F(ToolOnBasicTier, ProtectsTheCounterOfAnIdleSemaphore) {
+TEST_F(ToolOnCore, ProtectsTheCounterOfAnIdleSemaphore) {
     tranca::fair_semaphore{redis, "semaphore:a", 1}.acquire().release();
     EXPECT_THAT(output_of({"audit"}), HasSubstr("locks held: 0"));
     EXPECT_EQ(output_of({"show", "a"}), "a is free\n");
@@ -84,7 +84,7 @@ TEST_F(ToolOnBasicTier, ProtectsTheCounterOfAnIdleSemaphore) {
     EXPECT_THAT(output_of({"run", "-n1", "a:counter", "--", "true"}, 64), HasSubstr(explanation));
 }
 
-TEST_F(ToolOnBasicTier, HelperLockDoesNotHideItsSemaphore) {
+TEST_F(ToolOnCore, HelperLockDoesNotHideItsSemaphore) {
     const auto permit = tranca::guarded_semaphore{redis, "a", 1}.acquire();
     const auto helper = tranca::px_lock{redis, "a"}.acquire();
     EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr("a  (book_semaphore)"), HasSubstr("lock:a is also held")));
@@ -92,7 +92,7 @@ TEST_F(ToolOnBasicTier, HelperLockDoesNotHideItsSemaphore) {
     output_of({"break", "--yes", "lock:a"});
 }
 
-TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
+TEST_F(ToolOnCore, BreaksLocksOfOtherProgramsButNotTheirData) {
     raw.set("lock:a", "1");
     raw.set("a:counter", "1");
     raw.set("lock:a:counter", "theirs");
@@ -109,14 +109,14 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
         EXPECT_THAT(output_of({"break", "--yes", name}, 1), HasSubstr("does not recognize")) << name;
 }
 
-TEST_F(ToolOnBasicTier, ShowsTheHoldersOfTheBooksCodeBesideOurs) {
+TEST_F(ToolOnCore, ShowsTheHoldersOfTheBooksCodeBesideOurs) {
     const auto permit = tranca::guarded_semaphore{redis, "a", 2}.acquire();
     raw.checked_command({"ZADD", "a", "4000000000", "01234567-89ab-cdef-0123-456789abcdef"});
     EXPECT_THAT(output_of({"show", "a"}), AllOf(HasSubstr(pid), HasSubstr("not a tranca lock, refreshed")));
 }
 
 // This may be a semaphore of the book's own code, or the application's data.
-TEST_F(ToolOnBasicTier, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
+TEST_F(ToolOnCore, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
     for (const auto* const key : {"jobs", "semaphore:calls"})
         raw.checked_command({"ZADD", key, "1", "01234567-89ab-cdef-0123-456789abcdef"});
     for (const std::string name : {"jobs", "calls", "semaphore:calls"}) {
@@ -134,13 +134,13 @@ TEST_F(ToolOnBasicTier, NeverCallsAnUnknownSortedSetFreeOrChangesIt) {
         EXPECT_EQ(raw.checked_command({"ZCARD", key}), 1);
 }
 
-TEST_F(ToolOnBasicTier, RunRejectsTheNameOfAnAtomicSemaphore) {
+TEST_F(ToolOnCore, RunRejectsTheNameOfAnAtomicSemaphore) {
     const auto held = tranca::atomic_semaphore{redis, "a", 1}.acquire();
     for (const auto* const name : {"a", "atomic-semaphore:a"})
         EXPECT_THAT(output_of({"run", "-n1", name, "--", "true"}, 64), HasSubstr("cannot share"));
 }
 
-TEST_F(ToolOnBasicTier, RunLeavesTheKeysOfBasicSemaphoresAlone) {
+TEST_F(ToolOnCore, RunLeavesTheKeysOfCoreSemaphoresAlone) {
     std::array guards{tranca::atomic_semaphore{redis, "a", 2, {.prefix = "shop:"}}.acquire(),
                       tranca::clock_semaphore{redis, "shop:b", 2}.acquire()};
     for (const auto* const name : {"a", "b"})
@@ -152,14 +152,14 @@ TEST_F(ToolOnBasicTier, RunLeavesTheKeysOfBasicSemaphoresAlone) {
         EXPECT_TRUE(held.extend());
 }
 
-TEST_F(ToolOnBasicTier, RunChecksTheKeyAfterAnOutage) {
+TEST_F(ToolOnCore, RunChecksTheKeyAfterAnOutage) {
     output_of({"--url", "redis://127.0.0.1:1", "run", "-n1", "a", "--", "true"}, 69);
     const auto held = tranca::clock_semaphore{redis, "semaphore:a", 1}.acquire();
     raw.checked_command({"CLIENT", "PAUSE", "2500"});
     EXPECT_THAT(output_of({"run", "--wait", "30s", "-n1", "a", "--", "true"}, 64), HasSubstr(explanation));
 }
 
-TEST_F(ToolOnBasicTier, WorksWithoutAccessToAtomicSemaphores) {
+TEST_F(ToolOnCore, WorksWithoutAccessToAtomicSemaphores) {
     const auto user = user_with(server, {"~lock:*", "~semaphore:*", "+@all"});
     const std::array guards{tranca::px_lock{redis, "a"}.acquire(), tranca::atomic_semaphore{redis, "b", 1}.acquire()};
     for (const auto* const report : {"list", "metrics", "audit"})
@@ -170,12 +170,12 @@ TEST_F(ToolOnBasicTier, WorksWithoutAccessToAtomicSemaphores) {
     EXPECT_EQ(output_of({"--url", user.url(), "run", "-n1", "c", "--", "true"}), "");
 }
 
-TEST_F(ToolOnBasicTier, RunWarnsIfItMayNotCheckItsKey) {
+TEST_F(ToolOnCore, RunWarnsIfItMayNotCheckItsKey) {
     const auto user = user_with(server, {"~*", "+@all", "-type"});
     EXPECT_THAT(output_of({"--url", user.url(), "run", "-n1", "a", "--", "true"}), HasSubstr("could not check"));
 }
 
-TEST_F(ToolOnBasicTier, WorksInACluster) {
+TEST_F(ToolOnCore, WorksInACluster) {
     cluster_set cluster{60s};
     tranca::connection first{{.port = cluster.owner_of(hash_slot("atomic-semaphore:a")).port()}};
     tranca::connection second{{.port = cluster.owner_of(hash_slot("b")).port()}};

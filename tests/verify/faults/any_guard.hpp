@@ -1,4 +1,4 @@
-// A guard of either tier, so that one worker can exercise both.
+// A core or managed guard, so that one worker can exercise both.
 #pragma once
 
 #include <tranca/guard.hpp>
@@ -7,19 +7,19 @@
 namespace tranca::faults_test {
 
 struct any_guard {
-    [[nodiscard]] bool is_basic() const { return !basic_tier.empty(); }
-    [[nodiscard]] bool empty() const { return client_tier.empty() && basic_tier.empty(); }
-    [[nodiscard]] explicit operator bool() const { return client_tier || basic_tier; }
+    [[nodiscard]] bool is_core() const { return !core_guard.empty(); }
+    [[nodiscard]] bool empty() const { return managed_guard.empty() && core_guard.empty(); }
+    [[nodiscard]] explicit operator bool() const { return managed_guard || core_guard; }
     [[nodiscard]] clock::time_point safe_until() const {
-        return is_basic() ? basic_tier.safe_until() : client_tier.safe_until();
+        return is_core() ? core_guard.safe_until() : managed_guard.safe_until();
     }
-    bool extend() { return is_basic() ? basic_tier.extend() : client_tier.extend(); }
-    release_result release() { return is_basic() ? basic_tier.release() : client_tier.release(); }
-    void abandon() { return is_basic() ? basic_tier.abandon() : client_tier.abandon(); }
+    bool extend() { return is_core() ? core_guard.extend() : managed_guard.extend(); }
+    release_result release() { return is_core() ? core_guard.release() : managed_guard.release(); }
+    void abandon() { return is_core() ? core_guard.abandon() : managed_guard.abandon(); }
 
     // At least one of these is empty.
-    guard client_tier{};
-    tranca::guard basic_tier{};
+    guard managed_guard{};
+    tranca::guard core_guard{};
 };
 
 }  // namespace tranca::faults_test

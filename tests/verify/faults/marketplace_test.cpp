@@ -32,7 +32,7 @@ end
 return count == redis.call('HLEN', 'funds') and '' or 'an item is missing'
 )lua";
 
-struct basic_tier {
+struct core_locks {
     tranca::guard acquire(const std::string& item, const command_list& /*reads*/) {
         return tranca::px_lock{redis, item, {.ttl = ttl}}.acquire();
     }
@@ -40,7 +40,7 @@ struct basic_tier {
     tranca::connection redis;
 };
 
-struct basic_tier_with_reading {
+struct core_locks_with_reading {
     tranca::guard acquire(const std::string& item, const command_list& reads) {
         return tranca::px_lock{redis, item, {.ttl = ttl}}.reading(reads).acquire();
     }
@@ -48,7 +48,7 @@ struct basic_tier_with_reading {
     tranca::connection redis;
 };
 
-struct client_tier {
+struct managed_locks {
     // Without renewal, a sleeping thread loses its lease as a paused process would.
     guard acquire(const std::string& item, const command_list& /*reads*/) const {
         return mutex{redis, item, {.ttl = ttl, .renew_every = 0s}}.acquire();
@@ -63,7 +63,7 @@ struct market_results {
     std::atomic<int> acknowledged{0}, rejected{0}, in_doubt{0};
 };
 
-template <class Tier>
+template <class Locks>
 class trader {
 public:
     trader(redis_server& server, std::string user, write_method method, market_results& results)
@@ -89,9 +89,9 @@ private:
     void trade(const std::string& item) {
         const auto inventory = "inventory:" + user_;
         const command_list reads{{"HGET", "market", item}, {"SISMEMBER", inventory, item}};
-        const bool loses_the_reads = std::is_same_v<Tier, basic_tier_with_reading> && random_() % 8 == 0;
+        const bool loses_the_reads = std::is_same_v<Locks, core_locks_with_reading> && random_() % 8 == 0;
         if (loses_the_reads) link_.swallow_reply(matching_regex(" SISMEMBER "));
-        auto held = tier_.acquire(item, reads);
+        auto held = locks_.acquire(item, reads);
         const auto replies = read(held, reads);
         const auto seller = replies[0];
         const bool is_owner = replies[1].integer() == 1;
@@ -106,14 +106,14 @@ private:
     }
 
     auto read(const auto& held, const command_list& reads) {
-        if constexpr (std::is_same_v<Tier, basic_tier_with_reading>) return held.replies();
+        if constexpr (std::is_same_v<Locks, core_locks_with_reading>) return held.replies();
         else return direct_.transaction(reads);
     }
 
     void write(auto& held, command_list commands) {
         commands.push_back({"INCR", "trades"});
         if (method_ == write_method::commit) held.commit(commands);
-        else tier_.redis.transaction(commands);
+        else locks_.redis.transaction(commands);
         ++results_.acknowledged;
     }
 
@@ -148,10 +148,10 @@ private:
     std::mt19937_64 random_{seed(user_)};
     client direct_{server_.url()};
     tcp_proxy link_{server_.tcp()};
-    Tier tier_{decltype(Tier::redis){link_.url()}};
+    Locks locks_{decltype(Locks::redis){link_.url()}};
 };
 
-template <class Tier>
+template <class Locks>
 class Marketplace : public redis_fixture {
 protected:
     void trade_with(write_method method) {
@@ -161,13 +161,13 @@ protected:
         }
         std::vector<std::jthread> threads;
         for (const auto& user : users)
-            threads.emplace_back([&] { trader<Tier>{server, user, method, results}.run(); });
+            threads.emplace_back([&] { trader<Locks>{server, user, method, results}.run(); });
     }
 
     market_results results;
 };
-using tiers = ::testing::Types<basic_tier, basic_tier_with_reading, client_tier>;
-TYPED_TEST_SUITE(Marketplace, tiers);
+using lock_kinds = ::testing::Types<core_locks, core_locks_with_reading, managed_locks>;
+TYPED_TEST_SUITE(Marketplace, lock_kinds);
 
 TYPED_TEST(Marketplace, KeepsAllMoneyAndItemsWithCommit) {
     this->trade_with(write_method::commit);

@@ -139,7 +139,7 @@ void add_controls(std::vector<scenario>& table) {
     add_lost_update("flush_writes_fenced", fencing_checks::writes);
     add_lost_update("flush_unfenced", fencing_checks::off);
 
-    // Known failure modes of the basic tier.
+    // Known failure modes of the core.
     table.push_back(make_control("naive", "abandoned", controls::abandon_lock, {"no_leaks"}));
     table.push_back(make_control("clock_semaphore", "skew", controls::acquire_with_slow_clock, {"permit_limit"}));
 

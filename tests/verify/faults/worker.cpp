@@ -89,8 +89,8 @@ any_guard worker::acquire(turn next, milliseconds wait) {
 any_guard worker::acquire_blocking(milliseconds wait) {
     const stallable_thread::waiting scope{self_};
     if (const auto* const lock = std::get_if<first_lock>(&turn_->from))
-        return {.basic_tier = (*lock)->try_acquire_for(wait)};
-    return {.client_tier = std::get<acquirable>(turn_->from).try_acquire_for(wait, stop_)};
+        return {.core_guard = (*lock)->try_acquire_for(wait)};
+    return {.managed_guard = std::get<acquirable>(turn_->from).try_acquire_for(wait, stop_)};
 }
 
 any_guard worker::acquire_async(milliseconds wait) {
@@ -100,7 +100,7 @@ any_guard worker::acquire_async(milliseconds wait) {
         else result->set_value(std::move(held).to_blocking());
     };
     async::acquire(std::get<acquirable>(turn_->from), wait, run_inline, complete, stop_);
-    return {.client_tier = result->get_future().get()};
+    return {.managed_guard = result->get_future().get()};
 }
 
 release_result worker::release_async(guard& held) {
@@ -110,9 +110,9 @@ release_result worker::release_async(guard& held) {
 }
 
 void worker::write_grant(const any_guard& held) {
-    fence_ = held.client_tier.fence(turn_->names.front()).value_or(0);
+    fence_ = held.managed_guard.fence(turn_->names.front()).value_or(0);
     if (has_bug(injected_bug::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
-    permits_.assign(held.client_tier.permit_numbers().begin(), held.client_tier.permit_numbers().end());
+    permits_.assign(held.managed_guard.permit_numbers().begin(), held.managed_guard.permit_numbers().end());
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
     record grant{.operation = op::acquire,
@@ -122,7 +122,7 @@ void worker::write_grant(const any_guard& held) {
                  .wall = std::chrono::duration_cast<microseconds>(wall).count(),
                  .promised_until = promised_end_of(held)};
     for (const auto& name : turn_->names) {
-        grant.fence = name == turn_->names.front() ? fence_ : held.client_tier.fence(name).value_or(0);
+        grant.fence = name == turn_->names.front() ? fence_ : held.managed_guard.fence(name).value_or(0);
         write_for(name, grant);
     }
 }
@@ -151,7 +151,7 @@ microseconds worker::next_check() {
 }
 
 void worker::work(any_guard& held) {
-    const auto lost = is_steady() ? held.client_tier.lost() : std::stop_token{};
+    const auto lost = is_steady() ? held.managed_guard.lost() : std::stop_token{};
     const auto value = access(false, 0);
     const auto leaves = clock::now() + next_hold();
     if (below(4) == 0) extend(held);
@@ -204,8 +204,8 @@ void worker::change_mode(any_guard& held) {
     write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
     auto result = upgrade_result::upgraded;
     try {
-        if (turn_->shared) result = turn_->upgradable->try_upgrade_for(held.client_tier, wait, stop_);
-        else if (!turn_->upgradable->downgrade(held.client_tier)) result = upgrade_result::lost;
+        if (turn_->shared) result = turn_->upgradable->try_upgrade_for(held.managed_guard, wait, stop_);
+        else if (!turn_->upgradable->downgrade(held.managed_guard)) result = upgrade_result::lost;
     } catch (const error&) {  // the mode is unknown, and the lock is about to be released
         return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
     }
@@ -258,7 +258,7 @@ void worker::release(any_guard& held) {
         held.abandon();
         load_.redis().command("DEL", "lock:" + turn_->names.front());
     } else {
-        result = is_async_ ? release_async(held.client_tier) : held.release();
+        result = is_async_ ? release_async(held.managed_guard) : held.release();
     }
     const bool is_done = result == release_result::released || has_bug(injected_bug::hides_the_loss);
     const bool is_unknown = result == release_result::unknown;
@@ -269,7 +269,7 @@ void worker::release_later(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     const milliseconds time{below(150)};
     record outcome{.operation = op::release, .phase = phase::unknown, .why = "release_after"};
-    held.client_tier.release_after(time);
+    held.managed_guard.release_after(time);
     outcome.promised_until = now() + time.count() * per_ms;
     write(outcome);
 }

@@ -1,17 +1,17 @@
-// The search must find the documented failure mode of each basic primitive, and none in the stage that fixes it.
+// The search must find the documented failure mode of each core primitive, and none in the stage that fixes it.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
 namespace {
 
-using InterleavedBasic = Interleaved;
+using InterleavedCore = Interleaved;
 
 template <class Lock>
 body try_lock(std::chrono::milliseconds ttl = long_ttl) {
-    return [ttl](worker& self) { hold_if_free(self, Lock{self.basic_connection(), "thing", {.ttl = ttl}}); };
+    return [ttl](worker& self) { hold_if_free(self, Lock{self.core_connection(), "thing", {.ttl = ttl}}); };
 }
 
-void try_naive_lock(worker& self) { hold_if_free(self, tranca::naive_lock{self.basic_connection(), "thing"}); }
+void try_naive_lock(worker& self) { hold_if_free(self, tranca::naive_lock{self.core_connection(), "thing"}); }
 
 // Each client has read the clock a second after the one before it.
 template <class Semaphore>
@@ -19,7 +19,7 @@ void try_semaphore(worker& self, const auto&... more_options) {
     const auto now = [&self] {
         return std::chrono::system_clock::time_point{100'000s + std::chrono::seconds{self.number()}};
     };
-    hold_if_free(self, Semaphore{self.basic_connection(), "thing", 1, {.ttl = 1h, .now = now}, more_options...},
+    hold_if_free(self, Semaphore{self.core_connection(), "thing", 1, {.ttl = 1h, .now = now}, more_options...},
                  mode::counted);
 }
 void try_clock_semaphore(worker& self) { try_semaphore<tranca::clock_semaphore>(self); }
@@ -28,7 +28,7 @@ void try_guarded_semaphore(worker& self) {
     try_semaphore<tranca::guarded_semaphore>(self, tranca::helper_lock_options{.ttl = long_ttl, .wait = 0ms});
 }
 
-scenario basic_lock_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+scenario core_lock_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
     auto result = lock_scenario(name, std::move(clients), faults);
     result.symmetric = true;
     result.has_notifications = false;
@@ -36,71 +36,70 @@ scenario basic_lock_scenario(const std::string& name, std::vector<body> clients,
 }
 
 // Permits never expire in these scenarios, but the lock that guards the semaphore can.
-scenario basic_semaphore_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    auto result = basic_lock_scenario(name, std::move(clients), faults);
+scenario core_semaphore_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = core_lock_scenario(name, std::move(clients), faults);
     result.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
     result.is_free = no_key("thing");
     return result;
 }
 
-TEST_F(InterleavedBasic, NaiveLockIsHeldForeverAfterACrash) {
-    expect_no_violation(basic_lock_scenario("naive_lock", times(3, try_naive_lock)));
-    expect_violation(basic_lock_scenario("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}),
+TEST_F(InterleavedCore, NaiveLockIsHeldForeverAfterACrash) {
+    expect_no_violation(core_lock_scenario("naive_lock", times(3, try_naive_lock)));
+    expect_violation(core_lock_scenario("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}),
                      "lock:thing has no TTL");
 }
 
-TEST_F(InterleavedBasic, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
-    expect_violation(
-        basic_lock_scenario("timeout_lock, a crash", {try_lock<tranca::timeout_lock>()}, {{action::crash}}),
-        "lock:thing has no TTL");
+TEST_F(InterleavedCore, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
+    expect_violation(core_lock_scenario("timeout_lock, a crash", {try_lock<tranca::timeout_lock>()}, {{action::crash}}),
+                     "lock:thing has no TTL");
 }
 
 // A waiter sets its own shorter TTL on a lock whose owner has not set one yet. The lock expires and the owner's late
 // EXPIRE hits the next holder's lock, while the owner still relies on its 60 seconds.
-TEST_F(InterleavedBasic, TimeoutLockIsHeldByTwoAfterALateExpire) {
+TEST_F(InterleavedCore, TimeoutLockIsHeldByTwoAfterALateExpire) {
     const auto briefly = try_lock<tranca::timeout_lock>(10s);
-    auto setup = basic_lock_scenario("timeout_lock, two TTLs", {try_lock<tranca::timeout_lock>(60s), briefly, briefly},
-                                     {{action::expiry}});
+    auto setup = core_lock_scenario("timeout_lock, two TTLs", {try_lock<tranca::timeout_lock>(60s), briefly, briefly},
+                                    {{action::expiry}});
     setup.symmetric = false;
     expect_violation(setup, "two hold it");
 }
 
-TEST_F(InterleavedBasic, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
+TEST_F(InterleavedCore, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
     const auto try_it = try_lock<tranca::px_lock>();
-    expect_no_violation(basic_lock_scenario("px_lock", times(3, try_it)));
-    expect_no_violation(basic_lock_scenario("px_lock, one fault", times(3, try_it), one_fault));
-    expect_no_violation_in_a_sample(basic_lock_scenario("px_lock, two faults", times(2, try_it), two_faults));
+    expect_no_violation(core_lock_scenario("px_lock", times(3, try_it)));
+    expect_no_violation(core_lock_scenario("px_lock, one fault", times(3, try_it), one_fault));
+    expect_no_violation_in_a_sample(core_lock_scenario("px_lock, two faults", times(2, try_it), two_faults));
 }
 
-TEST_F(InterleavedBasic, PxLockIsHeldByTwoIfItsHolderDoesNotCheckItsGuard) {
-    auto setup = basic_lock_scenario("px_lock, a holder that does not check its guard",
-                                     times(2, try_lock<tranca::px_lock>()), {{action::expiry}});
+TEST_F(InterleavedCore, PxLockIsHeldByTwoIfItsHolderDoesNotCheckItsGuard) {
+    auto setup = core_lock_scenario("px_lock, a holder that does not check its guard",
+                                    times(2, try_lock<tranca::px_lock>()), {{action::expiry}});
     setup.ignores_expiry = true;
     expect_violation(setup, "two hold it");
 }
 
-TEST_F(InterleavedBasic, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
-    auto setup = basic_semaphore_scenario("clock_semaphore", times(2, try_clock_semaphore));
+TEST_F(InterleavedCore, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
+    auto setup = core_semaphore_scenario("clock_semaphore", times(2, try_clock_semaphore));
     setup.symmetric = false;  // A reads the clock before B does
     expect_violation(setup, "2 hold it, and the limit is 1");
 }
 
-TEST_F(InterleavedBasic, FairSemaphoreAdmitsTooManyIfClientsRaceForTheLastPermit) {
-    expect_violation(basic_semaphore_scenario("fair_semaphore", times(2, try_fair_semaphore)),
+TEST_F(InterleavedCore, FairSemaphoreAdmitsTooManyIfClientsRaceForTheLastPermit) {
+    expect_violation(core_semaphore_scenario("fair_semaphore", times(2, try_fair_semaphore)),
                      "2 hold it, and the limit is 1");
 }
 
-TEST_F(InterleavedBasic, GuardedSemaphoreKeepsItsLimitEvenIfItsHelperLockExpires) {
-    expect_no_violation(basic_semaphore_scenario("guarded_semaphore", times(3, try_guarded_semaphore)));
+TEST_F(InterleavedCore, GuardedSemaphoreKeepsItsLimitEvenIfItsHelperLockExpires) {
+    expect_no_violation(core_semaphore_scenario("guarded_semaphore", times(3, try_guarded_semaphore)));
     const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
     expect_no_violation(
-        basic_semaphore_scenario("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
+        core_semaphore_scenario("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
     expect_no_violation(
-        basic_semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}));
+        core_semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}));
 }
 
-TEST_F(InterleavedBasic, GuardedSemaphoreIsBusyAfterACrashAlthoughItsPermitIsFree) {
-    auto setup = basic_semaphore_scenario("guarded_semaphore, a crash", {try_guarded_semaphore}, {{action::crash}});
+TEST_F(InterleavedCore, GuardedSemaphoreIsBusyAfterACrashAlthoughItsPermitIsFree) {
+    auto setup = core_semaphore_scenario("guarded_semaphore, a crash", {try_guarded_semaphore}, {{action::crash}});
     setup.violation_at_end = [](testing::raw_client& raw) {
         return raw.exists("lock:thing") == 1 && raw.exists("thing") == 0 ? "locked without a holder" : "";
     };
@@ -109,8 +108,7 @@ TEST_F(InterleavedBasic, GuardedSemaphoreIsBusyAfterACrashAlthoughItsPermitIsFre
 
 scenario atomic_semaphore_scenario(const std::string& name, std::int64_t limit, fault_budget faults) {
     const auto try_it = [limit](worker& self) {
-        hold_if_free(self, tranca::atomic_semaphore{self.basic_connection(), "thing", limit, {long_ttl}},
-                     mode::counted);
+        hold_if_free(self, tranca::atomic_semaphore{self.core_connection(), "thing", limit, {long_ttl}}, mode::counted);
     };
     const std::string key = "atomic-semaphore:thing";
     return {.name = "atomic_semaphore, " + name,
@@ -125,12 +123,12 @@ scenario atomic_semaphore_scenario(const std::string& name, std::int64_t limit, 
             .has_notifications = false};
 }
 
-TEST_F(InterleavedBasic, AtomicSemaphoreKeepsItsLimitAndIsBusyOnlyIfFull) {
+TEST_F(InterleavedCore, AtomicSemaphoreKeepsItsLimitAndIsBusyOnlyIfFull) {
     expect_no_violation(atomic_semaphore_scenario("one fault", 2, one_fault));
     expect_no_violation_in_a_sample(atomic_semaphore_scenario("two faults", 1, two_faults));
 }
 
-TEST_F(InterleavedBasic, AtomicSemaphoreAdmitsTooManyIfAHolderDoesNotCheckItsGuard) {
+TEST_F(InterleavedCore, AtomicSemaphoreAdmitsTooManyIfAHolderDoesNotCheckItsGuard) {
     auto setup = atomic_semaphore_scenario("a holder that does not check its guard", 1, {{action::expiry}});
     setup.ignores_expiry = true;
     expect_violation(setup, "2 hold it, and the limit is 1");

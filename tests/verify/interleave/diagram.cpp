@@ -31,7 +31,7 @@ const named_script all_scripts[]{NAMED(fenced_read),         NAMED(fenced_write)
 
 constexpr std::size_t token_size = 32;
 
-// Also matches an owner token that is followed by a label, or by a host in the basic tier.
+// Also matches an owner token that is followed by a label, or by a host in the core.
 bool begins_with_token(std::string_view word) {
     return word.size() >= token_size && word.find_first_not_of("0123456789abcdef") >= token_size &&
            (word.size() == token_size || word[token_size] == '|' || word[token_size] == '-' || word[token_size] == '@');

@@ -6,7 +6,7 @@ namespace {
 
 using Explorer = Interleaved;
 
-tranca::px_lock px_lock_of(worker& self) { return {self.basic_connection(), "thing", {.ttl = long_ttl}}; }
+tranca::px_lock px_lock_of(worker& self) { return {self.core_connection(), "thing", {.ttl = long_ttl}}; }
 
 void ping_twice(worker& self) {
     self.redis().command("PING");
@@ -71,7 +71,7 @@ TEST_F(Explorer, ReportsAScenarioThatIsNotDeterministic) {
 
 TEST_F(Explorer, RealTimeDoesNotExpireALease) {
     const auto hold = [](worker& self) {
-        auto held = tranca::px_lock{self.basic_connection(), "thing", {.ttl = 100ms}}.try_acquire();
+        auto held = tranca::px_lock{self.core_connection(), "thing", {.ttl = 100ms}}.try_acquire();
         std::this_thread::sleep_for(150ms);
         self.holds_and_releases(held, {{"it"}});
     };

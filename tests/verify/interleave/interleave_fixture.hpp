@@ -15,7 +15,7 @@ namespace tranca::interleave {
 
 using namespace std::chrono_literals;
 
-// The TTL for the basic locks, which are never renewed.
+// The TTL for the core locks, which are never renewed.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
 // A timeout that never expires within a schedule.

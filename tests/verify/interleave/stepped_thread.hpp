@@ -37,7 +37,7 @@ public:
     /// Pauses until the next resume(). Must be called on the client's thread.
     void stop(clock::time_point wakes_at);
 
-    /// The socket of the basic tier. poll() pauses only for this one, because the checks have connections too.
+    /// The socket of the core connection. poll() pauses only for this one, because the checks have connections too.
     int stepped_socket = -1;
 
 private:

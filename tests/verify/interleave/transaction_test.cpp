@@ -1,4 +1,4 @@
-// Searches the interleavings of guard::transaction() and guard::commit() in both tiers.
+// Searches the interleavings of guard::transaction() and guard::commit() in the core and the managed locks.
 //
 // Each holder reads the length of a list, and appends entries that state the index at which it expects them. A write
 // that is repeated, or based on an outdated read, therefore ends up at the wrong index. No holder checks its guard.
@@ -35,7 +35,7 @@ void append_and_commit(worker& self, auto held) {
 }
 
 tranca::guard try_px_lock(worker& self) {
-    return tranca::px_lock{self.basic_connection(), "thing", {.ttl = long_ttl}}.try_acquire();
+    return tranca::px_lock{self.core_connection(), "thing", {.ttl = long_ttl}}.try_acquire();
 }
 
 void commit_under_px_lock(worker& self) { append_and_commit(self, try_px_lock(self)); }
@@ -70,7 +70,7 @@ scenario log_scenario(const std::string& name, std::vector<body> clients, fault_
 TEST_F(InterleavedTransaction, IsNeededBecauseAPlainWriteCanBeOutdated) {
     const auto check_and_write = [](worker& self) {
         const auto held = try_px_lock(self);
-        if (held) self.basic_connection().transaction({{"RPUSH", "log", std::to_string(log_length(self))}});
+        if (held) self.core_connection().transaction({{"RPUSH", "log", std::to_string(log_length(self))}});
     };
     auto setup = without_notifications(log_scenario("MULTI/EXEC", times(2, check_and_write), {}));
     for (const auto fault : {action::expiry, action::eviction}) {
@@ -110,7 +110,7 @@ TEST_F(InterleavedTransaction, IsNotFooledByALateAcquire) {
     const auto write_if_free = [](worker& self) {
         constexpr const char* script =
             "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('RPUSH', 'log', redis.call('LLEN', 'log')) end";
-        self.basic_connection().command({"EVAL", script, "1", "lock:thing"});
+        self.core_connection().command({"EVAL", script, "1", "lock:thing"});
     };
     auto setup = log_scenario("mutex, late requests", {commit_if_free, write_if_free}, {{action::late_request}, 2});
     setup.symmetric = false;

@@ -45,7 +45,7 @@ public:
 
     // Called by the client code of a scenario.
     client& redis() { return redis_; }
-    tranca::connection& basic_connection() { return basic_connection_; }
+    tranca::connection& core_connection() { return core_connection_; }
     testing::raw_client& raw() { return shared_.raw; }  // bypasses the gate, so a command is not a step
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
@@ -100,7 +100,7 @@ private:
     std::size_t number_;
     gate gate_;
     client redis_;
-    tranca::connection basic_connection_{[this] { return connect_to_gate(); }};
+    tranca::connection core_connection_{[this] { return connect_to_gate(); }};
     std::promise<void> frees_io_thread_;
     stepped_thread thread_;
 

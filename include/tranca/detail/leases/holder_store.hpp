@@ -21,7 +21,7 @@ struct lease_terms {
     std::chrono::nanoseconds usable{};
 };
 
-/// The keys in which a basic primitive records its holders. A guard releases and extends its lease through this
+/// The keys in which a primitive records its holders. A guard releases and extends its lease through this
 /// interface. Both operations are idempotent.
 class holder_store {
 public:

@@ -24,8 +24,8 @@ namespace detail {
     return digits;
 }
 
-/// Returns "<random token>@<host>:<pid>", from which the CLI identifies a holder. The client tier's separator is "-",
-/// which would make the waiters of a tranca::managed::mutex expect a notification when this lock is released.
+/// Returns "<random token>@<host>:<pid>", from which the CLI identifies a holder. The managed locks separate with "-",
+/// which would make the waiters of a managed::mutex expect a notification when this lock is released.
 [[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + os::process_label(); }
 
 }  // namespace detail

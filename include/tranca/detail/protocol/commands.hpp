@@ -1,6 +1,6 @@
 #pragma once
 
-// What both tiers need to know about the application's Redis commands. A command must have at least its name.
+// What tranca needs to know about the application's Redis commands. A command must have at least its name.
 
 #include <functional>
 #include <string_view>

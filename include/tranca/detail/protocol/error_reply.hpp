@@ -202,7 +202,7 @@ inline constexpr std::pair<errc, std::string_view> server_phrases[]{
     return !code || code == errc::wrong_type;
 }
 
-/// Returns whether any command of a failed transaction has run, given the replies from MULTI to EXEC in either tier.
+/// Returns whether any command of a failed transaction has run, given the replies from MULTI to EXEC.
 template <class Replies>
 [[nodiscard]] bool has_partly_run(const Replies& replies) {
     if (!replies.front().is_error()) return !replies.back().is_error();  // Redis does not roll back.

@@ -1,6 +1,6 @@
 #pragma once
 
-// The parts of a TTL on which a holder must not rely, in both tiers.
+// The parts of a TTL on which a holder must not rely.
 
 #include <chrono>
 

@@ -17,9 +17,8 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
         options.host = parts.hosts.front().host;
         options.port = parts.hosts.front().port;
     } else {
-        detail::reject_url(
-            std::string{parts.scheme.name} +
-            ":// needs the client tier (tranca::managed::client), or an adapter for your own Redis client");
+        detail::reject_url(std::string{parts.scheme.name} +
+                           ":// needs tranca::managed::client, or an adapter for your own Redis client");
     }
     options.user = parts.user;
     options.password = parts.password;
@@ -31,7 +30,7 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
         else if (name == "max_connections") options.max_connections = detail::parse_integer<int>(value).value_or(0);
         else
             detail::reject_url("the option \"" + detail::printable(name, 30) +
-                               "\" is unknown or needs the client tier (tranca::managed::client)");
+                               "\" is unknown or needs tranca::managed::client");
     }
     return options;
 }

@@ -115,7 +115,7 @@ local function run_commands(at)
 end
 )lua";
 
-/// Throws if the replies from run_commands(), in the reply type of either tier, end with an error.
+/// Throws if the replies from run_commands(), in any reply type, end with an error.
 template <class Reply>
 void require_all_succeeded(const Reply& replies, const std::vector<command_words>& commands) {
     const auto count = replies.size();

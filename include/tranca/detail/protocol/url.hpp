@@ -1,6 +1,6 @@
 #pragma once
 
-// The syntax of Redis URLs, which endpoint.hpp documents. Each tier interprets the query parameters itself.
+// The syntax of Redis URLs, which managed/endpoint.hpp documents. The callers interpret the query parameters.
 
 #include <array>
 #include <cstdint>

@@ -74,7 +74,8 @@ inline void check(const redisContext& context, int status) {
 [[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
     const auto failure = error_from_reply(error_reply);
     if (remedy_for(failure.reason()) == remedy::redirect)
-        return {errc::server, failure.text() + "; this is a Cluster: use sw::redis::RedisCluster or the client tier",
+        return {errc::server,
+                failure.text() + "; this is a Cluster: use sw::redis::RedisCluster or tranca::managed::client",
                 outcome};
     if (starts_with(error_reply, "CROSSSLOT"))
         return {errc::server, "CROSSSLOT: in a Cluster, these keys need a common hash tag, as in \"{name}\"", outcome};

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the basic tier needs from the operating system to use the blocking socket of a redisContext safely.
+// What the core needs from the operating system to use the blocking socket of a redisContext safely.
 
 #ifdef _WIN32
 #include <winsock2.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What both tiers need from the operating system: the clock for leases, the identity of the process, and random bytes.
+// What tranca needs from the operating system: the clock for leases, the identity of the process, and random bytes.
 
 #include <chrono>
 #include <cstddef>

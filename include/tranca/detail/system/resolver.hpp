@@ -1,6 +1,6 @@
 #pragma once
 
-// Socket addresses and DNS resolution, for both tiers.
+// Socket addresses and DNS resolution.
 
 #ifdef _WIN32
 #include <winsock2.h>  // The other Windows headers need this one first.

@@ -1,6 +1,6 @@
 #pragma once
 
-// The socket options that both tiers use.
+// The socket options that the core and the managed locks share.
 
 #ifdef _WIN32
 #include <winsock2.h>

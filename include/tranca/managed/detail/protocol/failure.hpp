@@ -1,6 +1,6 @@
 #pragma once
 
-// Classifies errors and decides when to retry, based on the table in common/error_table.hpp.
+// Classifies errors and decides when to retry, based on the table in tranca/detail/util/error_table.hpp.
 
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/error.hpp>

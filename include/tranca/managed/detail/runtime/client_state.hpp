@@ -1,6 +1,6 @@
 #pragma once
 
-// The implementation of tranca::managed::client. Primitives and guards share ownership of it, so they may outlive the client.
+// The implementation of managed::client. Primitives and guards share ownership of it, so they may outlive the client.
 // After fork(), the child gets a new transport and a new I/O thread. All members are thread-safe.
 
 #include <tranca/managed/client.hpp>

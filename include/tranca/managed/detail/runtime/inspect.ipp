@@ -23,8 +23,8 @@ bool is_hex_token(std::string_view text) {
     return text.size() == token::size && text.find_first_not_of("0123456789abcdef") == text.npos;
 }
 
-// Returns the label in "<32 hex digits>@<host>:<pid>", an owner token of the basic tier, or else an empty string.
-std::string basic_label(std::string_view owner) {
+// Returns the label in "<32 hex digits>@<host>:<pid>", an owner token of the core, or else an empty string.
+std::string core_label(std::string_view owner) {
     if (!is_hex_token(take_item(owner, "@"))) return {};
     const auto colon = owner.find(':');
     return colon != owner.npos && parse_integer<unsigned>(owner.substr(colon + 1)) ? std::string{owner} : "";
@@ -35,9 +35,9 @@ bool is_book_counter(std::string_view name, std::string_view value, std::int64_t
     return name.ends_with(":counter") && time_left < 0 && parse_integer<std::int64_t>(value).has_value();
 }
 
-// Parses "<owner token>-<label>". Any other value is an owner token of the basic tier or of another library.
+// Parses "<owner token>-<label>". Any other value is an owner token of the core or of another library.
 lock_holder parse_string_holder(std::string_view value, std::int64_t time_left) {
-    lock_holder holder{.label = basic_label(value), .token = std::string{value}, .entry = std::string{value}};
+    lock_holder holder{.label = core_label(value), .token = std::string{value}, .entry = std::string{value}};
     if (time_left >= 0) holder.remaining = milliseconds{time_left};
     if (value.size() <= token::size + 1 || value[token::size] != '-') return holder;
     if (!is_hex_token(value.substr(0, token::size))) return holder;
@@ -82,14 +82,14 @@ void read_permits(const reply_view& received, lock_state& state) {
 
 // An atomic_semaphore appends "/<limit>" to its owner tokens and scores them by their expiry. A book semaphore scores
 // them by the second of their last refresh, or by its counter in the ":owner" key.
-void read_basic_permits(const reply_view& received, lock_state& state) {
+void read_core_permits(const reply_view& received, lock_state& state) {
     const auto members = received[2];
     for (std::size_t i = 0; i + 1 < members.size(); i += 2) {
         const std::string entry{members[i].text()};
         std::string_view limit = entry;
         const std::string owner{take_item(limit, "/")};
         const auto score = parse_number(members[i + 1].text());
-        lock_holder holder{.label = basic_label(owner), .token = entry, .entry = entry};
+        lock_holder holder{.label = core_label(owner), .token = entry, .entry = entry};
         // The book's own code writes UUIDs, which count only beside an owner token of ours.
         if (holder.label.empty() && state.type != lock_state::kind::book_semaphore) continue;
         if (limit.empty()) {
@@ -112,7 +112,7 @@ std::optional<lock_state> parse_lock_state(std::string_view name, const reply_vi
     lock_state state{.name = std::string{name}, .waiters = received[1].integer()};
     if (received[0].text() != "string") {
         read_permits(received, state);
-        read_basic_permits(received, state);
+        read_core_permits(received, state);
     } else if (is_book_counter(name, received[2].text(), received[3].integer())) {
         state.type = lock_state::kind::book_semaphore;
     } else if (received[2].text() != reserved_for_the_queue) {
@@ -123,7 +123,7 @@ std::optional<lock_state> parse_lock_state(std::string_view name, const reply_vi
     return state;
 }
 
-// A name with braces that form no hash tag has no helper keys. Only the basic tier and other programs use such names.
+// A name with braces that form no hash tag has no helper keys. Only the core and other programs use such names.
 request query_for(std::string_view name) {
     const bool has_helper_keys = hash_slot(helper_key(name, "queue")) == hash_slot(name);
     if (!has_helper_keys) return scripts::inspect.call({name});
@@ -209,8 +209,8 @@ bool have_same_holder(const lock_state& left, const lock_state& right) {
     if (!left.held() || !right.held()) return false;
     const auto& first = left.holders.front();
     const auto& second = right.holders.front();
-    const bool are_from_client_tier = first.since && second.since;
-    if (!are_from_client_tier) return first.entry == second.entry;
+    const bool are_managed = first.since && second.since;
+    if (!are_managed) return first.entry == second.entry;
     return token::from_string(first.token).stem() == token::from_string(second.token).stem();
 }
 
@@ -303,7 +303,7 @@ std::vector<lock_state> find_locks(const client& redis) {
     try {
         locks = find_locks(redis, std::string{atomic_semaphore_prefix} + '*');
     } catch (const error& failure) {
-        if (failure.reason() != errc::no_permission) throw;  // The ACL of the client tier does not cover this prefix.
+        if (failure.reason() != errc::no_permission) throw;  // The ACL of the managed locks does not cover this prefix.
     }
     for (const auto& prefix : {mutex_options{}.prefix, semaphore_options{}.prefix})
         std::ranges::move(find_locks(redis, prefix + '*'), std::back_inserter(locks));

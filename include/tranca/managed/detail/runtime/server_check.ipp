@@ -111,7 +111,7 @@ ownership read_server_check(const lock_context& lock, call& probe) {
     for (const auto& received : probe.replies()) {
         const auto reason = reason_in(received);
         if (received.is_error() && received.text().starts_with("UNSUPPORTED server version"))
-            throw error(errc::server, "the client tier needs Redis 6.2 or later; tranca::tranca also works with 6.0");
+            throw error(errc::server, "tranca::managed::client needs Redis 6.2 or later; the core also works with 6.0");
         if (reason == errc::no_permission) throw permission_error(lock, received.text());
         if (is_server_state(reason)) throw error(reason, printable(received.text(), 500));
     }

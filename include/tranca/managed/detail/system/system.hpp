@@ -2,12 +2,11 @@
 
 // The platform abstraction layer, which provides what the C++ standard library does not.
 //
-// System headers and platform checks are confined to this directory. The functions below are implemented in:
+// System headers and platform checks are confined to this directory and to include/tranca/detail/system, which holds
+// the parts that the core also needs, in C++17. The functions below are implemented in:
 // - posix.ipp for Linux, macOS and FreeBSD, and windows.ipp for Windows;
 // - linux.ipp for Linux optimizations, which TRANCA_PLAIN_POSIX disables;
 // - common.ipp for code that several platforms share.
-//
-// Most other headers here are separate because the basic tier needs them as header-only C++17.
 //
 // A descriptor is an int even on Windows, where a handle has 32 significant bits. All descriptors are non-blocking and
 // close-on-exec (but see with_flags() in posix.ipp), and never take the number of a standard stream.
