@@ -62,7 +62,7 @@ concept owns_clients =
 /// This class is thread-safe and cheap to copy.
 ///
 /// Source: the Redis documentation, *Distributed Locks with Redis*. The fencing protocol is model-checked in
-/// tests/verify/models/quorum_fence.pml.
+/// tests/managed/models/quorum_fence.pml.
 class TRANCA_API quorum_mutex : public acquirable {
 public:
     /// A list with one client per master. Once the first client is destroyed, acquiring throws errc::stopped.

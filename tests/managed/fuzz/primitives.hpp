@@ -3,9 +3,9 @@
 
 #include <span>
 
+#include <tranca/managed.hpp>
 #include <tranca/managed/detail/protocol/acquisition.hpp>
 #include <tranca/managed/detail/runtime/lock.hpp>
-#include <tranca/managed.hpp>
 
 #include "fuzz.hpp"
 

@@ -1,5 +1,5 @@
 # One libFuzzer executable per fuzz target. They require TRANCA_BUILD_FUZZ, which the `fuzz` preset enables, and
-# tests/verify/fuzz/run builds and runs them.
+# tests/managed/fuzz/run builds and runs them.
 
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "TRANCA_BUILD_FUZZ requires clang, because the targets use libFuzzer")
