@@ -216,9 +216,8 @@ int main() try {
     std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
     show("px_lock", pause_before_writing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
-    show("tranca::managed::mutex",
-         pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.ttl = short_ttl}},
-                              tranca::managed::mutex{redis, "demo", {.ttl = long_ttl}}));
+    show("managed::mutex", pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.ttl = short_ttl}},
+                                                tranca::managed::mutex{redis, "demo", {.ttl = long_ttl}}));
 
     std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", slow_clock<clock_semaphore>(core));
@@ -247,7 +246,7 @@ int main() try {
         return tranca::managed::semaphore{redis, "demo", 1, {.ttl = ttl, .numbered = true}};
     };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
-    show("tranca::managed::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
+    show("managed::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -55,7 +55,7 @@ enum class effect {
 /// @code
 /// #include <iostream>
 ///
-/// const tranca::managed::mutex invoices{redis, "invoices"};
+/// const tranca::px_lock invoices{connection, "invoices"};
 /// try {
 ///     if (auto held = invoices.try_acquire()) do_work();
 /// } catch (const tranca::error& failure) {

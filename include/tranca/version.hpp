@@ -17,7 +17,7 @@
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
 /// The name of the inline namespace, which changes with the ABI so that two versions can share a program.
-#define TRANCA_ABI v3_0
+#define TRANCA_ABI v4_0
 
 /// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
 /// forward-declare them.
