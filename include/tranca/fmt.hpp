@@ -13,6 +13,8 @@
 #include <tranca/error.hpp>
 #include <tranca/release_result.hpp>
 
+/// @cond INTERNAL
+
 /// Formats a release_result as the name of its enumerator.
 template <>
 struct fmt::formatter<tranca::release_result> : formatter<std::string_view> {
@@ -43,3 +45,5 @@ struct fmt::formatter<tranca::error> : formatter<std::string_view> {
 /// Formats a lease_lost as any other error.
 template <>
 struct fmt::formatter<tranca::lease_lost> : formatter<tranca::error> {};
+
+/// @endcond
