@@ -83,12 +83,17 @@ public:
     using iterator_category = std::input_iterator_tag;
     using value_type = reply;
     using difference_type = std::ptrdiff_t;
-    using pointer = void;
     using reference = reply;
+
+    struct pointer {
+        const reply* operator->() const noexcept { return &element; }
+        reply element;
+    };
 
     iterator() = default;
 
     reply operator*() const { return reply{array_}[index_]; }
+    pointer operator->() const { return {**this}; }
 
     iterator& operator++() noexcept {
         ++index_;

@@ -45,7 +45,7 @@ TEST_F(Reply, RejectsIteratingOverAnythingElse) {
 TEST_F(Reply, IteratorKeepsTheArrayAlive) {
     auto position = evaluate("{1, 2}").begin();
     EXPECT_EQ((*position++).integer(), 1);
-    EXPECT_EQ((*position).integer(), 2);
+    EXPECT_EQ(position->integer(), 2);
 }
 
 TEST_F(Reply, AccessorsSayWhatArrivedInstead) {
