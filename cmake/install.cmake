@@ -21,7 +21,7 @@ install(
 # The structures of hiredis differ between minor versions, so programs need the one that the library was compiled with.
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)" tranca_hiredis_series "${Hiredis_VERSION}")
 math(EXPR tranca_hiredis_next "${CMAKE_MATCH_2} + 1")
-set(TRANCA_HIREDIS_VERSIONS "${tranca_hiredis_series}...<${CMAKE_MATCH_1}.${tranca_hiredis_next}")
+set(tranca_hiredis_next_series "${CMAKE_MATCH_1}.${tranca_hiredis_next}")
 
 # The users of a static library link its private dependencies too.
 set(TRANCA_MANAGED_PACKAGES "")

@@ -7,7 +7,13 @@ list(TRANSFORM sources REPLACE "^#include <tranca/managed/(.*)>$" "${include}/\\
 set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 
 tranca_add_library(tranca_managed ${sources})
-set_target_properties(tranca_managed PROPERTIES OUTPUT_NAME tranca-managed CXX_VISIBILITY_PRESET hidden)
+set_target_properties(tranca_managed PROPERTIES OUTPUT_NAME tranca-managed)
+# A program that calls nothing of the core itself does not load it, so a shared library has to find it on its own.
+if(APPLE)
+  set_property(TARGET tranca_managed APPEND PROPERTY INSTALL_RPATH @loader_path)
+else()
+  set_property(TARGET tranca_managed APPEND PROPERTY INSTALL_RPATH $ORIGIN)
+endif()
 target_compile_features(tranca_managed PUBLIC cxx_std_20)
 tranca_system_flags(tranca_managed)
 

@@ -296,6 +296,16 @@ TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "at_most_once", [&] { return other.reading({{"GET", "a"}}); }));
 }
 
+// The compiled library cannot see the header with which an adapter was compiled, so the adapter has to pass it on.
+TEST(Adapter, IsRejectedIfItWasCompiledWithAnotherVersionOfHiredis) {
+    struct mismatched_session : session {
+        mismatched_session() : session(HIREDIS_MAJOR == 0 ? 1 : 0) {}
+        std::vector<reply> pipeline(const std::vector<command_words>&, const undo_command&) override { return {}; }
+        bool is_thread_safe() const noexcept override { return true; }
+    };
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "the header of hiredis", [] { mismatched_session{}; }));
+}
+
 using ReadOnlyCommands = core_fixture;
 
 TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {

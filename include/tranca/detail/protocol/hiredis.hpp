@@ -39,11 +39,11 @@ namespace detail {
 }
 
 /// Throws if the header and the library are from different major versions, whose structs have different layouts.
-inline void require_matching_hiredis() {
-    static const bool is_matching = is_linked_with_hiredis_1() == (HIREDIS_MAJOR >= 1);
-    if (is_matching) return;
+inline void require_matching_hiredis(int header_version) {
+    static const bool is_version_1 = is_linked_with_hiredis_1();
+    if (is_version_1 == (header_version >= 1)) return;
     throw error(errc::invalid_argument, "this program was compiled with the header of hiredis " +
-                                            std::to_string(HIREDIS_MAJOR) +
+                                            std::to_string(header_version) +
                                             ".x, but is linked with another version; add the directory of that "
                                             "version's hiredis.h to the include path");
 }

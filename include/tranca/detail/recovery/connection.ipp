@@ -2,6 +2,8 @@
 
 #include <tranca/connection.hpp>
 
+#include <utility>
+
 #include <tranca/detail/session/owned_pool.hpp>
 
 namespace tranca {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <tranca/detail/protocol/commands.hpp>
+#include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/reply.hpp>
 
 namespace tranca {
@@ -20,7 +21,8 @@ enum class store_kind { lock, permits, atomic_permits };
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {
 public:
-    session();
+    /// An adapter is compiled with the application's hiredis.h, which need not be the one of the compiled library.
+    explicit session(int hiredis_version = HIREDIS_MAJOR);
     virtual ~session() = default;
 
     /// Returns one reply per command, including error replies.

@@ -9,8 +9,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE session::session() {
-    require_matching_hiredis();
+TRANCA_INLINE session::session(int hiredis_version) {
+    require_matching_hiredis(hiredis_version);
     // A child would hang on these static variables if it were forked while another thread initializes them.
     static_cast<void>(os::process_label());
     static_cast<void>(error_category());

@@ -10,7 +10,7 @@ client::client(std::string_view url, client_options options) : client(endpoint::
 client::client(endpoint where, client_options options)
     : state_(std::make_shared<detail::client_state>(std::move(where), std::move(options))),
       event_scope_(state_->open_event_scope()) {
-    detail::require_matching_hiredis();
+    detail::require_matching_hiredis(HIREDIS_MAJOR);
 }
 
 endpoint client::single_server(std::string_view host, std::int64_t port) {
