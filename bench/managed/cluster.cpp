@@ -3,8 +3,8 @@
 // The second workload contends for one lock on three and on six masters. A Cluster sends each Pub/Sub notification to
 // every node, and `min_node_cpu_us` shows what that costs a node without the lock. The baseline polls instead.
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

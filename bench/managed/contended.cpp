@@ -1,7 +1,7 @@
 // Measures throughput and fairness when 16 threads contend for one lock.
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

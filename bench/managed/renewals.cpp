@@ -6,8 +6,8 @@
 #include <mutex>
 #include <thread>
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

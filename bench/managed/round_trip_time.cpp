@@ -1,8 +1,8 @@
 // Repeats the uncontended and contended mutex workloads with 1 ms of added round-trip time (RTT), because Redis rarely
 // runs on the same host in production.
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

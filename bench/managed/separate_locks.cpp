@@ -1,8 +1,8 @@
 // Each thread of one process uses a separate lock. With 512 threads, this measures the peak throughput of one client
 // and one server. With 8 threads, there are too few concurrent requests to benefit much from pipelining.
 
-#include "support/suite.hpp"
 #include "managed/with_managed.hpp"
+#include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {

@@ -300,7 +300,9 @@ TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
 TEST(Adapter, IsRejectedIfItWasCompiledWithAnotherVersionOfHiredis) {
     struct mismatched_session : session {
         mismatched_session() : session(HIREDIS_MAJOR == 0 ? 1 : 0) {}
-        std::vector<reply> pipeline(const std::vector<command_words>&, const undo_command&) override { return {}; }
+        std::vector<reply> pipeline(const std::vector<detail::command_words>&, const undo_command&) override {
+            return {};
+        }
         bool is_thread_safe() const noexcept override { return true; }
     };
     EXPECT_TRUE(fails_with(errc::invalid_argument, "the header of hiredis", [] { mismatched_session{}; }));

@@ -1,7 +1,7 @@
 // Tests the CLI under the conditions of managed servers and proxies: password rotation, unsupported commands, and a
 // single endpoint for all hash slots.
-#include "support/real_proxy.hpp"
 #include "managed/support/tool_fixture.hpp"
+#include "support/real_proxy.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,6 +1,6 @@
 // Tests lock lookup, output and authentication in the CLI's list, show, break, watch, audit and metrics subcommands.
-#include "support/cluster_set.hpp"
 #include "managed/support/tool_fixture.hpp"
+#include "support/cluster_set.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -11,6 +11,7 @@
 
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/parsing.hpp>
+#include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -14,7 +14,7 @@ fenced_value fenced_read(const client& redis, std::string_view resource, std::ui
     const key name{std::string{resource}};
     const auto received = detail::run_on_own_connection(detail::state_of(redis),
                                                         detail::scripts::fenced_read.call({name.bytes()}, fence));
-    if (received.type() == reply_view::kind::integer) return {.refused = true};
+    if (received.type() == detail::reply_view::kind::integer) return {.refused = true};
     if (received.size() == 0) return {};
     return {.value = std::string{received[0].text()}};
 }
