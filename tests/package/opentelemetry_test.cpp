@@ -15,6 +15,7 @@
 namespace tranca::testing {
 namespace {
 
+using namespace managed;
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 
