@@ -18,7 +18,6 @@ namespace tranca::fuzz {
 
 using namespace managed;
 using namespace managed::detail;
-namespace detail = managed::detail;
 
 inline void require(bool holds, const char* what) {
     if (holds) return;

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 std::vector<owned_reply> replies_to(const request& commands, std::string_view bytes) {
     std::vector<owned_reply> replies;
     while (replies.size() < commands.size())
-        replies.push_back(tranca::detail::parse_reply(bytes));
+        replies.push_back(tranca::managed::detail::parse_reply(bytes));
     return replies;
 }
 

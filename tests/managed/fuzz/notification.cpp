@@ -17,7 +17,7 @@ void notify_waiter(const target& lock, const notification& received) {
     acquisition machine{lock.commands(), lock.times(), received.owner, false, requested_at + 1h, requested_at};
     static_cast<void>(machine.next_request("channel", requested_at));
     std::vector<owned_reply> busy_replies;
-    busy_replies.push_back(tranca::detail::parse_reply("*3\r\n:5000\r\n:1\r\n:-1\r\n"));
+    busy_replies.push_back(tranca::managed::detail::parse_reply("*3\r\n:5000\r\n:1\r\n:-1\r\n"));
     static_cast<void>(machine.on_replies(busy_replies, requested_at, requested_at + 1ms));
 
     const auto now = requested_at + 2ms;
@@ -35,7 +35,7 @@ void notify_waiter(const target& lock, const notification& received) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace tranca::fuzz;
     const auto message = text_of(data, size);
-    const auto received = tranca::detail::parse_notification(message);
+    const auto received = tranca::managed::detail::parse_notification(message);
     if (!received) return 0;
     require(message.starts_with(received->owner.text()), "the owner token differs from the message");
     for (const auto& lock : targets())

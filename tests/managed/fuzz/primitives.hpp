@@ -16,12 +16,12 @@ struct target {
     bool has_fence = true;
     std::size_t permits = 0;
 
-    [[nodiscard]] const detail::lease_times& times() const { return detail::lock_of(primitive)->context().times; }
-    [[nodiscard]] const detail::protocol& commands() const {
-        return dynamic_cast<const detail::protocol&>(detail::lock_of(primitive)->context().commands_of());
+    [[nodiscard]] const lease_times& times() const { return lock_of(primitive)->context().times; }
+    [[nodiscard]] const protocol& commands() const {
+        return dynamic_cast<const protocol&>(lock_of(primitive)->context().commands_of());
     }
 
-    void require_complete(const detail::grant& result) const {
+    void require_complete(const grant& result) const {
         require(has_fence == (result.fence != 0), "missing or unexpected fencing token");
         require(result.permits.size() == permits, "wrong number of permits");
     }

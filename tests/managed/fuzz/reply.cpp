@@ -30,7 +30,7 @@ void check_accessors(const reply_view& view) {
     require(succeeds([&] { static_cast<void>(view.size()); }, errc::protocol, errc::protocol) == (what == kind::array),
             "size");
     require(!view.is_ok() || (what == kind::status && view.text() == "OK"), "ok");
-    if (what == kind::error) static_cast<void>(detail::classify_error_reply(view.text()));
+    if (what == kind::error) static_cast<void>(classify_error_reply(view.text()));
     if (what != kind::array) return;
     for (std::size_t i = 0; i < view.size(); ++i)
         check_accessors(view[i]);
@@ -44,12 +44,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     using namespace tranca;
     using namespace tranca::fuzz;
     const auto text = text_of(data, size);
-    static_cast<void>(detail::classify_error_reply(text));
+    static_cast<void>(classify_error_reply(text));
     succeeds(
         [&] {
-            const auto parsed = tranca::detail::parse_reply(text);
+            const auto parsed = tranca::managed::detail::parse_reply(text);
             check_accessors(parsed);
-            const auto map = detail::slot_map::read(parsed, {"seed", 1});
+            const auto map = slot_map::read(parsed, {"seed", 1});
             for (const auto& node : map.masters())
                 require(!node.host.empty() && node.port != 0, "a Cluster node has no address");
         },

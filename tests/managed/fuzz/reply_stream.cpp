@@ -59,7 +59,7 @@ std::string replies_to(std::string_view bytes, std::size_t cut) {
     send_all(accepted, bytes.substr(0, cut));
     const auto read_replies = [&](clock::time_point until) {
         try {
-            while (wait_for_event(redis.descriptor(), os::readable, until)) {
+            while (wait_for_event(redis.descriptor(), managed::detail::os::readable, until)) {
                 redis.read_available();
                 while (const auto received = redis.next_reply())
                     kinds += std::to_string(static_cast<int>(received->type()));
