@@ -10,15 +10,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-const char* name_of(release_result result) {
-    switch (result) {
-    case release_result::released: return "released";
-    case release_result::expired: return "expired";
-    case release_result::taken: return "taken";
-    default: return "unknown";
-    }
-}
-
 detached occupy([[maybe_unused]] std::shared_ptr<async_context> requester, std::promise<void> begun,
                 std::future<void> end) {
     begun.set_value();
@@ -55,7 +46,8 @@ void worker::reset() {
     tokens_.clear();
     fence_.reset();
     late_request_.reset();
-    has_begun_ = leaves_with_next_request_ = had_fault_ = false;
+    has_begun_ = leaves_with_next_request_ = uses_core_ = false;
+    fault_count_ = 0;
 }
 
 // Clients subscribe before the schedule starts, because that involves a thread that the scheduler does not control.
@@ -77,7 +69,7 @@ void worker::run(const body& work) {
     } catch (const error& failure) {
         note(std::string{"error: "} + failure.what());
         shared_.in_doubt = shared_.in_doubt || failure.in_doubt();
-        if (!had_fault_ && !shared_.has_time_passed && !shared_.has_evicted)
+        if (fault_count_ == 0 && !shared_.has_time_passed && !shared_.has_evicted)
             shared_.holders.report(std::string{"an error without an injected fault: "} + failure.what());
     } catch (const std::exception& failure) {
         shared_.holders.report(std::string{"an exception: "} + failure.what());
@@ -104,11 +96,21 @@ void worker::note(const std::string& text) {
     if (shared_.picture) shared_.picture->add(number_, "  " + text);
 }
 
+bool worker::is_holder_in_redis() const {
+    const auto is_ours = [this](const std::string& key) {
+        const auto holder = shared_.raw.checked_command({"GET", key}).text;
+        return std::ranges::any_of(tokens_, [&](const std::string& token) { return holder.starts_with(token); });
+    };
+    return std::ranges::any_of(shared_.setup.locks, is_ours);
+}
+
 void worker::record_busy() {
     note("busy");
+    // If one fault hides a grant and another its cleanup, the core leaves that to the connection's next lock operation.
+    if (uses_core_ && fault_count_ > 1 && is_holder_in_redis()) shared_.in_doubt = true;
     // Without a fault, the server's state has not changed since it reported the lock as busy.
     const auto& setup = shared_.setup;
-    if (setup.busy_only_if_held && !had_fault_ && setup.is_free(shared_.raw, number_, false))
+    if (setup.busy_only_if_held && fault_count_ == 0 && setup.is_free(shared_.raw, number_, false))
         shared_.holders.report(letter() + " is told that a free lock is busy");
 }
 
@@ -138,10 +140,11 @@ void worker::enter(const hold& claim, bool is_valid, clock::time_point valid_unt
 
 void worker::check_release(release_result result) {
     fence_.reset();
-    note(std::string{"release: "} + name_of(result));
+    const std::string outcome{tranca::to_string(result)};
+    note("release: " + outcome);
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
-    if (result != release_result::released && !had_fault_ && !shared_.has_time_passed)
-        shared_.holders.report(std::string{"release() returned "} + name_of(result) + " for a valid lease");
+    if (result != release_result::released && fault_count_ == 0 && !shared_.has_time_passed)
+        shared_.holders.report("release() returned " + outcome + " for a valid lease");
 }
 
 void worker::on_time_passed() {
@@ -215,7 +218,7 @@ void worker::send_request(action next) {
     if (std::exchange(leaves_with_next_request_, false)) shared_.holders.leave(number_);
     for (const auto& owner : tokens_in(outgoing.bytes))
         if (tokens_.insert(owner).second) shared_.holders.begin_acquire(number_);
-    had_fault_ = had_fault_ || next != action::step;
+    if (next != action::step) ++fault_count_;
     const bool is_executed = next != action::lost_request && next != action::late_request;
     draw(outgoing, next == action::step ? "" : is_executed ? " ~ no reply" : " ~ disconnected before execution");
     const auto replies = is_executed ? gate_.execute(outgoing) : std::string{};

@@ -45,7 +45,10 @@ public:
 
     // Called by the client code of a scenario.
     client& redis() { return redis_; }
-    tranca::connection& core_connection() { return core_connection_; }
+    tranca::connection& core_connection() {
+        uses_core_ = true;
+        return core_connection_;
+    }
     testing::raw_client& raw() { return shared_.raw; }  // bypasses the gate, so a command is not a step
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
@@ -87,6 +90,7 @@ public:
 private:
     [[nodiscard]] redisContext* connect_to_gate();
     void enter(const hold& claim, bool is_valid, clock::time_point valid_until);
+    [[nodiscard]] bool is_holder_in_redis() const;
     void check_release(release_result result);
     void subscribe();
     void run(const body& work);
@@ -112,7 +116,8 @@ private:
     clock::time_point valid_until_{};
     std::optional<std::uint64_t> fence_;  // the current guard's fencing token
     bool leaves_with_next_request_ = false;
-    bool had_fault_ = false;  // a request or reply was lost or delayed
+    int fault_count_ = 0;  // requests and replies that were lost or delayed
+    bool uses_core_ = false;
     bool has_begun_ = false;  // the client code starts at the first step
     bool has_crashed_ = false;
 };
