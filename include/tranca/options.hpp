@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include <tranca/time.hpp>
+#include <tranca/tls_options.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

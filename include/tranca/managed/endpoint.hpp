@@ -13,29 +13,9 @@
 #include <vector>
 
 #include <tranca/managed/options.hpp>
+#include <tranca/tls_options.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed {
-
-/// Configures TLS. All files are in PEM format, and a new connection reloads them if they have changed.
-struct tls_options {
-    /// The trusted CA certificates. If this and `ca_directory` are empty, the system's trust store is used.
-    std::string ca_file{};
-
-    /// A directory of trusted CA certificates with OpenSSL's hashed file names.
-    std::string ca_directory{};
-
-    /// The client certificate, for servers that require mutual TLS.
-    std::string certificate{};
-
-    /// The private key of the client certificate.
-    std::string private_key{};
-
-    /// The name for SNI and host name verification, or empty to use the host.
-    std::string server_name{};
-
-    /// Whether to verify the server's certificate. Disable this only in tests, because it allows impersonation.
-    bool verify = true;
-};
 
 /// The address of a Redis deployment, together with the credentials and timeouts for connecting to it.
 ///
@@ -118,7 +98,7 @@ struct TRANCA_API endpoint {
     /// The timeout from sending a command to receiving its reply.
     timespan command_timeout{milliseconds{1'000}};
 
-    /// The TLS settings, for transport::tls.
+    /// The TLS settings, for transport::tls. A new connection reloads their files if they have changed.
     tls_options tls{};
 
     /// Selects a single server, Sentinel or Cluster.

@@ -1,6 +1,6 @@
 // Tests that a multi_mutex acquires all of its names or none, issues a fencing token for each, and cleans up if one is
 // lost.
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/fence.hpp>
 
 #include "managed/features/multi_mutex_fixture.hpp"
 

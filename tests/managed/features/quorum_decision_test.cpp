@@ -1,5 +1,5 @@
 // Tests that a quorum_mutex needs a grant from a majority of the masters, and that its fencing tokens increase.
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/fence.hpp>
 
 #include "managed/features/quorum_fixture.hpp"
 

@@ -11,7 +11,7 @@
 // is never a false positive.
 #pragma once
 
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/fence.hpp>
 
 namespace tranca::testing {
 

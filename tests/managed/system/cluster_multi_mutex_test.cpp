@@ -1,6 +1,6 @@
 // Tests a multi_mutex that has one lock on each master of a Cluster.
 
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/fence.hpp>
 #include <tranca/managed/detail/topology/slot_map.hpp>
 
 #include "managed/features/multi_mutex_fixture.hpp"

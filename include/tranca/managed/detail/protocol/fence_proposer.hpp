@@ -2,7 +2,8 @@
 
 #include <mutex>
 
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/fence.hpp>
+#include <tranca/managed/detail/protocol/key.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

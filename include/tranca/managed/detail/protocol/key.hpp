@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <tranca/detail/protocol/helper_key.hpp>
 #include <tranca/detail/util/parsing.hpp>
 #include <tranca/detail/util/strings.hpp>
 #include <tranca/error.hpp>
@@ -16,10 +17,6 @@ namespace tranca::inline TRANCA_ABI::managed::detail {
 /// Returns the key `prefix` + `name`. Throws errc::invalid_argument for an empty name, even with a prefix.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
 
-/// Returns the part of a key that Redis Cluster hashes: whatever is between the first '{' and the next '}', or the
-/// whole key if that is missing or empty. See "Hash tags" in the Redis Cluster specification.
-[[nodiscard]] std::string_view hash_tag(std::string_view key_bytes) noexcept;
-
 /// Throws errc::invalid_argument if `name` has braces that do not form a hash tag, because its helper keys could then
 /// fall into different hash slots.
 void require_proper_hash_tag(std::string_view name);
@@ -27,10 +24,6 @@ void require_proper_hash_tag(std::string_view name);
 /// Like prefixed_key(), for a primitive that has helper keys. Also rejects a malformed hash tag, and a name that could
 /// collide with another lock's helper key.
 [[nodiscard]] key main_key_for(std::string_view prefix, std::string_view name);
-
-/// Returns an auxiliary key of a primitive, such as lock:a:{lock:a}:queue or lock:{shop}:7:{shop}:queue. It is unique
-/// to the main key, has the same hash slot, and starts with the main key so that one ACL pattern covers both.
-[[nodiscard]] std::string helper_key(std::string_view main_key, std::string_view role);
 
 /// Returns whether a key has the form of a helper_key().
 [[nodiscard]] bool is_helper_key(std::string_view key_bytes);

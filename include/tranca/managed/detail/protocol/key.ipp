@@ -26,14 +26,6 @@ key prefixed_key(std::string_view prefix, std::string_view name) {
     return key{std::move(bytes.append(prefix).append(name))};
 }
 
-std::string_view hash_tag(std::string_view key_bytes) noexcept {
-    const auto open = key_bytes.find('{');
-    if (open == std::string_view::npos) return key_bytes;
-    const auto close = key_bytes.find('}', open + 1);
-    if (close == std::string_view::npos || close == open + 1) return key_bytes;
-    return key_bytes.substr(open + 1, close - open - 1);
-}
-
 void require_proper_hash_tag(std::string_view name) {
     const bool has_braces = name.find_first_of("{}") != std::string_view::npos;
     if (has_braces && hash_tag(name).size() == name.size())
@@ -48,10 +40,6 @@ key main_key_for(std::string_view prefix, std::string_view name) {
     if (is_helper_key(whole.bytes()))
         reject_argument("the name {} has the form of another lock's helper key", whole.printable());
     return whole;
-}
-
-std::string helper_key(std::string_view main_key, std::string_view role) {
-    return fmt::format("{}:{{{}}}:{}", main_key, hash_tag(main_key), role);
 }
 
 bool is_helper_key(std::string_view key_bytes) {

@@ -11,8 +11,9 @@
 #include <variant>
 #include <vector>
 
+#include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/ownership.hpp>
-#include <tranca/managed/detail/protocol/fence.hpp>
+#include <tranca/managed/detail/protocol/key.hpp>
 #include <tranca/managed/detail/protocol/lease_times.hpp>
 #include <tranca/managed/detail/protocol/reply.hpp>
 #include <tranca/managed/detail/protocol/scripts.hpp>

@@ -5,11 +5,19 @@
 // A fencing token is derived from the ID of a Redis stream entry, "<milliseconds>-<sequence>". These IDs follow the
 // server's clock, and keep increasing even if that clock goes backward.
 
-#include <tranca/managed/detail/protocol/key.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
 
-namespace tranca::inline TRANCA_ABI::managed::detail {
+#include <tranca/detail/util/parsing.hpp>
+#include <tranca/error.hpp>
 
-/// Each grant reserves this many fencing tokens, so that threads can pass the lock on without a round trip.
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Each grant reserves this many fencing tokens, so that the threads of a managed client can pass the lock on
+/// without a round trip.
 inline constexpr std::uint64_t fences_per_grant = 64;
 
 /// The encoding has room for this many grants per millisecond.
@@ -41,4 +49,6 @@ inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time 
            std::to_string(grants % grants_per_millisecond);
 }
 
-}  // namespace tranca::inline TRANCA_ABI::managed::detail
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
