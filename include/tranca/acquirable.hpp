@@ -12,6 +12,7 @@
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/leases/claim_requests.hpp>
+#include <tranca/detail/leases/wait_policy.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {

@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include <tranca/detail/system/host.hpp>
-#include <tranca/detail/util/durations.hpp>
+#include <tranca/time.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -30,27 +30,6 @@ public:
 
 private:
     milliseconds interval_;
-    milliseconds longest_;
-};
-
-/// The pauses of a waiter for a busy lock, which are a small fraction of the time that it has waited. With exponential
-/// backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
-class poll_schedule {
-public:
-    poll_schedule(milliseconds poll, milliseconds max_poll) : shortest_(poll), longest_(max_poll) {
-        require_positive(poll, "poll");
-        require_positive(max_poll, "max_poll");
-    }
-
-    [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
-        constexpr milliseconds ordinary_wait{150};  // Until then, waiters poll equally often, and have equal chances.
-        const auto interval = 2 * shortest_ + std::max<clock::duration>(waited - ordinary_wait, {}) / 24;
-        const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
-        return std::max<clock::duration>(pause, shortest_);
-    }
-
-private:
-    milliseconds shortest_;
     milliseconds longest_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <atomic>
 
+#include <tranca/detail/recovery/backoff.hpp>
 #include <tranca/detail/recovery/recovery_policy.hpp>
 #include <tranca/detail/recovery/unconfirmed_releases.hpp>
 #include <tranca/detail/session/session.hpp>

@@ -2,10 +2,8 @@
 
 // Decides what a lock operation does after a failure. Nothing here performs I/O or reads a clock.
 
-#include <optional>
-
-#include <tranca/detail/recovery/backoff.hpp>
 #include <tranca/error.hpp>
+#include <tranca/time.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -49,38 +47,6 @@ private:
     bool has_timed_out_;
     bool has_retried_ = false;
     effect outcome_ = effect::none;
-};
-
-/// The course of a wait, which survives an outage once an attempt has found the lock busy.
-class wait_policy {
-public:
-    wait_policy(poll_schedule polling, bool can_reconnect, bool has_ttl)
-        : polling_(polling), can_reconnect_(can_reconnect), has_ttl_(has_ttl) {}
-
-    /// Records an attempt that has found the lock busy.
-    void on_busy() noexcept {
-        was_busy_ = true;
-        outage_.reset();
-    }
-
-    /// Records a failed attempt, and throws if it ends the wait.
-    void on_failure(const error& failure);
-
-    /// Returns the pause before the next attempt, or nothing at the deadline.
-    /// @throws error at the deadline if the last attempt has failed, because the lock is not known to be busy.
-    [[nodiscard]] std::optional<clock::duration> next_pause(clock::duration waited, milliseconds time_left);
-
-private:
-    struct outage {
-        error failure;
-        backoff retries;
-    };
-
-    poll_schedule polling_;
-    bool can_reconnect_;
-    bool has_ttl_;
-    bool was_busy_ = false;
-    std::optional<outage> outage_;
 };
 
 }  // namespace detail

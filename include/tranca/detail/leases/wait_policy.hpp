@@ -1,0 +1,75 @@
+#pragma once
+
+// Decides how a wait for a busy lock goes on. Nothing here performs I/O or reads a clock.
+
+#include <algorithm>
+#include <optional>
+
+#include <tranca/detail/recovery/backoff.hpp>
+#include <tranca/detail/util/durations.hpp>
+#include <tranca/error.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The pauses of a waiter for a busy lock, which are a small fraction of the time that it has waited. With exponential
+/// backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
+class poll_schedule {
+public:
+    poll_schedule(milliseconds poll, milliseconds max_poll) : shortest_(poll), longest_(max_poll) {
+        require_positive(poll, "poll");
+        require_positive(max_poll, "max_poll");
+    }
+
+    [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
+        constexpr milliseconds ordinary_wait{150};  // Until then, waiters poll equally often, and have equal chances.
+        const auto interval = 2 * shortest_ + std::max<clock::duration>(waited - ordinary_wait, {}) / 24;
+        const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
+        return std::max<clock::duration>(pause, shortest_);
+    }
+
+private:
+    milliseconds shortest_;
+    milliseconds longest_;
+};
+
+/// The course of a wait, which survives an outage once an attempt has found the lock busy.
+class wait_policy {
+public:
+    wait_policy(poll_schedule polling, bool can_reconnect, bool has_ttl)
+        : polling_(polling), can_reconnect_(can_reconnect), has_ttl_(has_ttl) {}
+
+    /// Records an attempt that has found the lock busy.
+    void on_busy() noexcept {
+        was_busy_ = true;
+        outage_.reset();
+    }
+
+    /// Records a failed attempt, and throws if it ends the wait.
+    void on_failure(const error& failure);
+
+    /// Returns the pause before the next attempt, or nothing at the deadline.
+    /// @throws error at the deadline if the last attempt has failed, because the lock is not known to be busy.
+    [[nodiscard]] std::optional<clock::duration> next_pause(clock::duration waited, milliseconds time_left);
+
+private:
+    struct outage {
+        error failure;
+        backoff retries;
+    };
+
+    poll_schedule polling_;
+    bool can_reconnect_;
+    bool has_ttl_;
+    bool was_busy_ = false;
+    std::optional<outage> outage_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/wait_policy.ipp>
+#endif
