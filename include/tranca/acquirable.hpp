@@ -160,8 +160,8 @@ protected:
             detail::claim_requests requests{*store_, owner};
             guard held;
             try {
-                const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
-                if (is_granted) held = guard{store_, owner, lease_end, std::move(requests.replies)};
+                const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(requests, owner);
+                if (is_granted) held = guard{store_, owner, lease_end, std::move(requests.replies), requests.fence};
             } catch (const error& failure) {
                 const bool may_be_granted = failure.in_doubt() || requests.has_begun();
                 if (may_be_granted) store_->release_later(owner);
@@ -195,6 +195,11 @@ private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
 
+    /// Returns whether `owner` holds the lock after all, although try_claim() has found it busy.
+    virtual bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& owner) const {
+        return store_->extend(owner) == detail::ownership::ours;
+    }
+
     /// Lets guarded_semaphore take its helper lock around an attempt. `may_wait` allows it to wait briefly for that.
     virtual guard run_attempt(bool /*may_wait*/) const { return attempt(); }
 
@@ -209,7 +214,7 @@ private:
     }
 
     void check_permissions() const;
-    bool was_granted_before_resend(const std::string& owner) const;
+    bool was_granted_before_resend(detail::claim_requests& redis, const std::string& owner) const;
 
     std::shared_ptr<const detail::holder_store> store_;
     detail::poll_schedule polling_;

@@ -4,6 +4,7 @@
 /// The RAII guard that all locks and semaphores return.
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -81,6 +82,10 @@ public:
         const&& {
         return lease_.owner;
     }
+
+    /// Returns the fencing token, a number that increases with every holder of a fenced_lock. For an empty guard or any
+    /// other primitive, the result is std::nullopt.
+    [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept { return empty() ? std::nullopt : lease_.fence; }
 
     /// Returns an array with the replies to the commands of px_lock::reading(), from when the lock was acquired.
     /// @throws error with errc::invalid_argument if the guard is empty, or its lock has no such commands.
@@ -183,16 +188,18 @@ private:
         bool is_release_in_doubt;   // An earlier release may have run.
         bool may_release_later;     // A failed release is still to be handed to the connection.
         std::optional<reply> replies;
+        std::optional<std::uint64_t> fence;
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end,
-          std::optional<reply> replies = {}) noexcept
+          std::optional<reply> replies = {}, std::optional<std::uint64_t> fence = {}) noexcept
         : store_(std::move(store)) {
         lease_.owner = std::move(owner);
         lease_.end = end;
         lease_.process = detail::os::cached_process_id();
         lease_.may_release_later = true;
         lease_.replies = std::move(replies);
+        lease_.fence = fence;
     }
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);

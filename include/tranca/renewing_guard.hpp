@@ -4,7 +4,9 @@
 /// A guard that extends its lease in the background.
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -60,6 +62,11 @@ public:
 
     /// Returns the string that identifies this holder in Redis, or an empty one if the guard is empty.
     [[nodiscard]] std::string owner_token() const { return renewer_ ? renewer_->held().owner_token() : std::string{}; }
+
+    /// Returns the fencing token of a fenced_lock, which renewals do not change. See guard::fence().
+    [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept {
+        return renewer_ ? renewer_->held().fence() : std::nullopt;
+    }
 
     /// Returns the replies to the commands of px_lock::reading(), and throws as guard::replies() does.
     [[nodiscard]] reply replies() const { return renewer_ ? renewer_->held().replies() : guard{}.replies(); }

@@ -18,6 +18,7 @@
 #include <tranca/locks/naive_lock.hpp>
 #include <tranca/locks/timeout_lock.hpp>
 #include <tranca/locks/px_lock.hpp>
+#include <tranca/locks/fenced_lock.hpp>
 
 #include <tranca/semaphores/clock_semaphore.hpp>
 #include <tranca/semaphores/fair_semaphore.hpp>

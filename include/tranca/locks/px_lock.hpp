@@ -23,8 +23,8 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
-/// guard::commit() fixes this for data in the same Redis. For other data, managed::mutex has a fencing token, by which
-/// the resource can reject that write.
+/// guard::commit() fixes this for data in the same Redis. For other data, fenced_lock has a fencing token, by which
+/// the storage can reject that write.
 ///
 /// Threads may share an object of this class.
 ///

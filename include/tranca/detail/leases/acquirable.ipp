@@ -23,9 +23,10 @@ TRANCA_INLINE void acquirable::check_permissions() const {
 
 // A command that the application's client has resent finds the lock taken by its own first execution. The book's
 // semaphores are not affected, because they rank an owner token after adding it.
-TRANCA_INLINE bool acquirable::was_granted_before_resend(const std::string& owner) const {
+TRANCA_INLINE bool acquirable::was_granted_before_resend(detail::claim_requests& redis,
+                                                         const std::string& owner) const {
     if (!store_->redis.may_resend() || store_->kind() == detail::store_kind::permits) return false;
-    return store_->extend(owner) == detail::ownership::ours;
+    return confirm_claim(redis, owner);
 }
 
 }  // namespace TRANCA_ABI

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,7 +26,8 @@ public:
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
-    std::optional<reply> replies;  ///< What the algorithm has read for guard::replies().
+    std::optional<reply> replies;        ///< What the algorithm has read for guard::replies().
+    std::optional<std::uint64_t> fence;  ///< What it has issued for guard::fence().
 
 private:
     reply answered(reply result) noexcept {

@@ -9,7 +9,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A string key that holds the owner token, as all three locks use.
+/// A string key that holds the owner token of a lock.
 class lock_store final : public holder_store {
 public:
     lock_store(connection& server, std::string_view name, const naive_lock_options& options);

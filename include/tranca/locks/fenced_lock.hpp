@@ -1,0 +1,83 @@
+#pragma once
+
+/// @file
+/// A lock that issues fencing tokens.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/lock_store.hpp>
+#include <tranca/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/helper_key.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+
+/// Stage 4: a px_lock that gives each holder a fencing token, which is larger than those of all earlier holders. Storage
+/// outside Redis can then reject the write of a paused holder, because it has already seen a larger token.
+///
+/// @code
+/// const tranca::fenced_lock invoices{connection, "invoices", {30s}};
+/// const auto held = invoices.acquire();
+/// write_to_storage(held.fence().value());
+/// @endcode
+///
+/// It excludes a px_lock or managed::mutex of the same name, and its tokens are in sequence with those of the mutex.
+/// They follow the server's clock, so they keep increasing after a loss of data unless that clock was set back.
+///
+/// **Failure mode:** as with every earlier stage, two clients that take two locks in opposite order deadlock until a
+/// lease expires, and then both go on. multi_lock fixes this.
+///
+/// Threads may share an object of this class.
+///
+/// Source: Martin Kleppmann, "How to do distributed locking" (2016).
+class fenced_lock final : public acquirable {
+public:
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
+    fenced_lock(connection& server, std::string_view name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
+          fences_key_(detail::helper_key(main_key(), "fences")),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+private:
+    // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The stream
+    // remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a failure
+    // leaves no lock, and a request that was sent twice succeeds if it finds its own lock.
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        constexpr std::string_view set_with_fence = R"lua(
+local lock, fences, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+local holder = redis.call('GET', lock)
+if holder and holder ~= owner then return nil end
+local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
+local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
+if tonumber(sequence) >= 64 then
+  id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
+end
+if redis.call('PTTL', fences) < 30000 then redis.call('PEXPIRE', fences, '30000') end
+redis.call('SET', lock, owner, 'NX', 'PX', ttl)
+return id
+)lua";
+        const auto id = redis.command({"EVAL", set_with_fence, "2", main_key(), fences_key_, owner, ttl_ms_});
+        if (id.is_nil()) return false;
+        redis.fence = detail::required_fence_of(id.text());
+        return true;
+    }
+
+    // A guard needs its fencing token, so it is not enough to check who holds the lock.
+    bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        return try_claim(redis, owner);
+    }
+
+    std::string fences_key_;
+    std::string ttl_ms_;
+};
+
+}  // namespace TRANCA_ABI
+}  // namespace tranca
