@@ -19,6 +19,7 @@
 #include <tranca/locks/timeout_lock.hpp>
 #include <tranca/locks/px_lock.hpp>
 #include <tranca/locks/fenced_lock.hpp>
+#include <tranca/locks/multi_lock.hpp>
 
 #include <tranca/semaphores/clock_semaphore.hpp>
 #include <tranca/semaphores/fair_semaphore.hpp>

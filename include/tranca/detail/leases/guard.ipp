@@ -11,7 +11,7 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
     if (empty()) throw lease_lost("nothing was written, because the guard is empty");
     try {
         const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
-        if (!*this) detail::throw_lock_not_held(store_->key);
+        if (!*this) detail::throw_lock_not_held(store_->description());
 
         const auto result = send_transaction(script);
         detail::require_all_succeeded(result[0], commands);
@@ -38,7 +38,7 @@ TRANCA_INLINE reply guard::send_transaction(const detail::guarded_transaction& s
         if (!failure.in_doubt()) lease_.end = lease_end;
         throw;
     }
-    detail::throw_lock_not_held(store_->key);
+    detail::throw_lock_not_held(store_->description());
 }
 
 TRANCA_INLINE release_result guard::release() noexcept {

@@ -19,9 +19,11 @@ public:
     /// Throws errc::invalid_argument if the primitive, its connection or a command is not supported.
     guarded_transaction(const holder_store& lock, const std::string& owner, const std::vector<command_words>& commands,
                         bool releases)
-        : lock_(lock), arguments_(commands, {lock.key}, {owner, releases ? "release" : "keep"}) {
+        : lock_(lock),
+          lock_keys_(lock.lock_keys()),
+          arguments_(commands, lock_keys_, {owner, releases ? "release" : "keep", std::to_string(lock_keys_.size())}) {
         require_commands(commands);
-        if (lock.kind() != store_kind::lock)
+        if (lock_keys_.empty())
             throw error(errc::invalid_argument, "a semaphore does not support this, because it has several holders");
         if (lock.redis.may_resend())
             throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
@@ -34,12 +36,15 @@ public:
     /// request is repeated only if it has certainly not run.
     [[nodiscard]] reply send() const {
         constexpr std::string_view check_and_run = R"lua(
-if redis.pcall('GET', KEYS[1]) ~= ARGV[1] then return nil end
-local replies, succeeded = run_commands(3)
+local lock_count = tonumber(ARGV[3])
+for i = 1, lock_count do
+  if redis.pcall('GET', KEYS[i]) ~= ARGV[1] then return nil end
+end
+local replies, succeeded = run_commands(4)
 if replies.err then return replies end
 if not succeeded or ARGV[2] ~= 'release' then return {replies, 0} end
-local deleted = redis.pcall('DEL', KEYS[1])
-return {replies, deleted == 1 and 1 or 0}
+local deleted = redis.pcall('DEL', unpack(KEYS, 1, lock_count))
+return {replies, deleted == lock_count and 1 or 0}
 )lua";
         // A closed connection would leave the script in doubt, so a harmless request finds that out first.
         if (lock_.redis.may_be_stale())
@@ -59,6 +64,7 @@ private:
     }
 
     const holder_store& lock_;
+    const std::vector<std::string> lock_keys_;
     scripted_transaction arguments_;
 };
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/protocol/ownership.hpp>
@@ -30,6 +31,9 @@ public:
     [[nodiscard]] virtual arguments extend_command(const std::string& owner) const = 0;
 
     [[nodiscard]] virtual store_kind kind() const noexcept = 0;
+
+    /// Returns the string keys that hold the owner token of a lock, or none for a semaphore.
+    [[nodiscard]] virtual std::vector<std::string> lock_keys() const { return {}; }
 
     [[nodiscard]] virtual std::string new_owner_token() const;
 
@@ -64,6 +68,9 @@ public:
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
     [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const;
 
+    /// Returns the key for a message, or all the keys of a multi_lock.
+    [[nodiscard]] std::string description() const;
+
     /// Adds `verb` and the key to the message of an error.
     [[nodiscard]] error cannot(const std::string& verb, const error& cause) const;
 
@@ -72,6 +79,9 @@ public:
 
 protected:
     holder_store(connection& server, std::string_view prefix, std::string_view name, std::optional<lease_terms> terms);
+
+    /// Returns `prefix` followed by `name`. Throws errc::invalid_argument if the name is empty or too long.
+    [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name);
 
 private:
     ownership run_script(const arguments& eval) const;

@@ -20,10 +20,14 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
 
 TRANCA_INLINE holder_store::holder_store(connection& server, std::string_view prefix, std::string_view name,
                                          std::optional<lease_terms> terms)
-    : redis(*server.session_), key(std::string{prefix}.append(name)), failures_(server.failures_), terms_(terms) {
+    : redis(*server.session_), key(checked_key(prefix, name)), failures_(server.failures_), terms_(terms) {}
+
+TRANCA_INLINE std::string holder_store::checked_key(std::string_view prefix, std::string_view name) {
     constexpr std::size_t max_key_size = 1024 * 1024;
     if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
-    if (key.size() > max_key_size) throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
+    if (prefix.size() + name.size() > max_key_size)
+        throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
+    return std::string{prefix}.append(name);
 }
 
 TRANCA_INLINE std::string holder_store::new_owner_token() const { return labeled_token(); }
@@ -60,9 +64,16 @@ TRANCA_INLINE std::chrono::nanoseconds holder_store::extend_lease(const std::str
     }
 }
 
+TRANCA_INLINE std::string holder_store::description() const {
+    auto result = key;
+    for (const auto& each : lock_keys())
+        if (each != key) result += ", " + each;
+    return result;
+}
+
 TRANCA_INLINE error holder_store::cannot(const std::string& verb, const error& cause) const {
     const auto outcome = cause.in_doubt() ? effect::in_doubt : effect::none;
-    return {cause.reason(), "cannot " + verb + " \"" + printable(key) + "\": " + cause.text(), outcome};
+    return {cause.reason(), "cannot " + verb + " \"" + printable(description()) + "\": " + cause.text(), outcome};
 }
 
 // The scripts are so short that EVALSHA, which needs a fallback, would gain little.

@@ -15,7 +15,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
-enum class store_kind { lock, permits, atomic_permits };
+enum class store_kind { lock, multi_lock, permits, atomic_permits };
 
 /// The way from a connection to Redis, which is either its owned_pool or what an adapter holds. A session never
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
@@ -60,7 +60,7 @@ public:
 private:
     [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run);
 
-    std::array<std::atomic<bool>, 3> may_release_{};
+    std::array<std::atomic<bool>, 4> may_release_{};
 };
 
 }  // namespace detail

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <tranca/detail/leases/holder_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Sorts the names of a multi_lock and removes duplicates. Throws errc::invalid_argument for too few or too many.
+[[nodiscard]] inline std::vector<std::string> distinct_names(std::vector<std::string> names) {
+    constexpr std::size_t max_names = 100;  // A script blocks the server while it runs.
+    std::sort(names.begin(), names.end());
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    if (names.empty() || names.size() > max_names)
+        throw error(errc::invalid_argument, "a multi_lock needs from 1 to 100 names, not " + std::to_string(names.size()));
+    return names;
+}
+
+/// The string keys of a multi_lock, which all hold the same owner token. The scripts read them with pcall, so that a key
+/// of another type counts as someone else's and does not keep the others from being released.
+class multi_lock_store final : public holder_store {
+public:
+    multi_lock_store(connection& server, const std::vector<std::string>& names, const lock_options& options)
+        : holder_store(server, options.prefix, names.front(), lease_terms{options.ttl, options.margin}),
+          ttl_ms_(std::to_string(options.ttl.count())) {
+        for (const auto& name : names)
+            keys_.push_back(checked_key(options.prefix, name));
+    }
+
+    // Deletes the keys that are still ours, and returns the worst result that check_and_delete would have for any key.
+    arguments release_command(const std::string& owner) const override {
+        constexpr std::string_view check_and_delete_each = R"lua(
+local result = 1
+for _, key in ipairs(KEYS) do
+  local owner = redis.pcall('GET', key)
+  if owner and owner ~= ARGV[1] then result = -1 else result = math.min(result, redis.call('DEL', key)) end
+end
+return result
+)lua";
+        return eval(check_and_delete_each, owner);
+    }
+
+    arguments extend_command(const std::string& owner) const override {
+        constexpr std::string_view check_and_expire_all = R"lua(
+for _, key in ipairs(KEYS) do
+  local owner = redis.pcall('GET', key)
+  if not owner then return 0 end
+  if owner ~= ARGV[1] then return -1 end
+end
+for _, key in ipairs(KEYS) do redis.call('PEXPIRE', key, ARGV[2]) end
+return 1
+)lua";
+        return eval(check_and_expire_all, owner);
+    }
+
+    store_kind kind() const noexcept override { return store_kind::multi_lock; }
+
+    std::vector<std::string> lock_keys() const override { return keys_; }
+
+    /// Returns the command that runs `script` on all keys, with the owner token and the TTL as its arguments.
+    [[nodiscard]] arguments eval(std::string_view script, const std::string& owner) const {
+        arguments command{"EVAL", script, keys_.size()};
+        command.insert(command.end(), keys_.begin(), keys_.end());
+        command.insert(command.end(), {owner, ttl_ms_});
+        return command;
+    }
+
+private:
+    std::vector<std::string> keys_;
+    std::string ttl_ms_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,72 @@
+#pragma once
+
+/// @file
+/// A lock on several names at once.
+
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/multi_lock_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+
+/// Stage 5: the keys of several px_locks, which one script takes either all or not at all. A waiter holds none of them,
+/// so clients cannot deadlock, whatever the order of their names.
+///
+/// @code
+/// const tranca::multi_lock accounts{connection, {"alice", "bob"}, {10s}};
+/// auto held = accounts.acquire();
+/// held.commit({{"DECRBY", "alice", 10}, {"INCRBY", "bob", 10}});
+/// @endcode
+///
+/// The guard extends, commits and releases under all the keys in one round trip. It is lost as soon as one of them is,
+/// and then still releases the others. Each name excludes the px_lock, fenced_lock or managed::mutex of that name, but
+/// there are no fencing tokens. In a Cluster, the names need a common hash tag, as in `{bank}alice`.
+///
+/// **Failure mode:** it needs a moment at which all the names are free, so busy single locks can starve it.
+/// managed::multi_mutex queues instead.
+///
+/// Threads may share an object of this class.
+///
+/// Source: *Redis in Action*, section 6.2.4, warns of the deadlock.
+class multi_lock final : public acquirable {
+public:
+    /// Creates a handle to a set of locks, without contacting Redis. main_key() is the first of their keys in sorted order.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param names From 1 to 100 non-empty names, each of which is appended to the key prefix. Duplicates are ignored.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option, or too few or too many names.
+    multi_lock(connection& server, const std::vector<std::string>& names, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::multi_lock_store>(server, detail::distinct_names(names), options),
+                     {options.poll, options.max_poll}) {}
+
+    /// Creates a handle as the previous constructor does, from names in braces.
+    multi_lock(connection& server, std::initializer_list<std::string_view> names, const lock_options& options = {})
+        : multi_lock(server, std::vector<std::string>(names.begin(), names.end()), options) {}
+
+private:
+    // A request that was sent twice succeeds if it finds its own keys.
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        constexpr std::string_view set_all_or_none = R"lua(
+local owner, ttl = ARGV[1], ARGV[2]
+for _, key in ipairs(KEYS) do
+  local holder = redis.call('GET', key)
+  if holder and holder ~= owner then return 0 end
+end
+for _, key in ipairs(KEYS) do redis.call('SET', key, owner, 'NX', 'PX', ttl) end
+return 1
+)lua";
+        const auto& keys = static_cast<const detail::multi_lock_store&>(store());
+        const auto request = keys.eval(set_all_or_none, owner);
+        return redis.command(detail::words_of(request)).succeeded();
+    }
+};
+
+}  // namespace TRANCA_ABI
+}  // namespace tranca
