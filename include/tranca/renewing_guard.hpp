@@ -5,16 +5,33 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include <tranca/detail/leases/guard_renewer.hpp>
+#include <tranca/detail/util/durations.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
+
+/// Configures a renewing_guard.
+struct renewal_options {
+    /// The time from the guard's creation after which nothing renews the lease automatically, so that a hung job loses
+    /// its lock at most one TTL later. extend() still works. Zero means no limit.
+    timespan max_hold{milliseconds{0}};
+
+    /// A function that interrupts the work, for example by closing a stream that is blocked in a read. It receives an
+    /// error with errc::lease_lost.
+    ///
+    /// The renewal thread calls it at most once, if the lease ends before the guard gives it up. A release waits for
+    /// that call, so the function must not touch its guard, or wait for a thread that does. Its exceptions are ignored.
+    /// A request that hangs can delay the call until after another holder has started, whereas `if (held)` stays timely.
+    std::function<void(const error&)> on_lost{};
+};
 
 /// Holds a lock or a semaphore permit for work of unknown length, by extending its lease on a thread of its own.
 ///
@@ -29,9 +46,9 @@ inline namespace TRANCA_ABI {
 /// all signals. The guard turns false before Redis lets the lock expire, even if a renewal hangs, and then stays false.
 ///
 /// The members are those of guard. Any thread may call `operator bool` and safe_until() at any time, and they report a
-/// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact Redis or
-/// stop renewing first wait for a renewal in progress. A renewing_guard is move-only, and must not outlive its connection. After fork(), the child's
-/// copy is false and releases nothing.
+/// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact
+/// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only, and must not outlive its
+/// connection. After fork(), the child's copy is false and releases nothing.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {
@@ -39,13 +56,18 @@ public:
     /// Creates an empty guard.
     renewing_guard() noexcept = default;
 
-    /// Takes over the lock of `held`, and starts the thread. An empty guard stays empty, and needs no thread.
+    /// Takes over a lock, and starts the thread.
     ///
-    /// @throws error with errc::invalid_argument if the connection has a context_adapter, or an adapter with
-    ///     thread_safety::single_threaded. The lock then stays with `held`.
+    /// @param held The guard of the lock. If it is empty, so is this one, which then needs no thread.
+    /// @param options A limit for the renewals, and a function to call if the lease is lost.
+    /// @throws error with errc::invalid_argument if the connection has a context_adapter or an adapter with
+    ///     thread_safety::single_threaded, if `max_hold` is negative, or if a naive_lock, which has no lease, is given
+    ///     any option. The lock then stays with `held`.
     /// @throws error with errc::no_resources if no thread can be started. The lock is then released.
-    explicit renewing_guard(guard&& held) {
-        if (!held.empty()) renewer_.reset(new detail::guard_renewer{held});
+    explicit renewing_guard(guard&& held, renewal_options options = {}) {
+        detail::require_not_negative(options.max_hold, "max_hold");
+        if (!held.empty())
+            renewer_.reset(new detail::guard_renewer{held, options.max_hold, std::move(options.on_lost)});
     }
 
     /// Returns whether the lock is held and its lease has not ended. Never blocks.

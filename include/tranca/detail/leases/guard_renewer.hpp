@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -48,10 +49,13 @@ private:
 /// A guard and the thread that extends it, which takes turns with the application's calls.
 class guard_renewer {
 public:
-    /// Takes over `held`, which must not be empty, unless its connection is not thread-safe.
-    explicit guard_renewer(guard& held);
+    /// Takes over `held`, which must not be empty, unless it throws errc::invalid_argument. See renewal_options.
+    guard_renewer(guard& held, milliseconds max_hold, std::function<void(const error&)> on_lost);
 
-    ~guard_renewer();
+    ~guard_renewer() { give_up(); }
+
+    /// Throws errc::invalid_argument unless a thread may renew a lease on this primitive's connection.
+    static void require_thread_safe(const holder_store& store);
 
     /// Returns true in a forked child, which has no thread and may have inherited a locked mutex. It must call only the
     /// const functions, and must not destroy this object.
@@ -72,7 +76,7 @@ public:
     template <class Action>
     auto use(const Action& action) {
         const turn exclusive{*this};
-        if (time_until_renewal().count() <= 0) try_to_extend();
+        renew_if_due();
         if (time_left().count() == 0) expire_guard();
         return action(held_);
     }
@@ -83,11 +87,12 @@ public:
         const turn exclusive{*this};
         if (time_left().count() == 0) expire_guard();
         is_committing_ = true;
-        return action(held_);
+        auto result = action(held_);
+        is_given_up_ = true;
+        return result;
     }
 
-    /// Ends the lease and the renewals, and waits for one that is in progress. Returns the guard, which the caller then
-    /// has to itself.
+    /// Ends the lease and waits for the thread. Returns the guard, which the caller then has to itself.
     guard& give_up() noexcept;
 
 private:
@@ -117,15 +122,24 @@ private:
         return time_left() - whole_lease_ / 3 * 2;
     }
 
-    void renew_while_valid();
+    [[nodiscard]] bool is_past_max_hold() const noexcept {
+        const auto held_for = std::chrono::floor<milliseconds>(os::time_with_suspensions() - start_);
+        return max_hold_.count() > 0 && held_for >= max_hold_;
+    }
 
-    void try_to_extend() noexcept;
+    void renew_while_valid();
+    void renew_if_due() noexcept;
+    void report_loss() noexcept;
 
     const std::shared_ptr<const holder_store> store_;
     const std::chrono::nanoseconds whole_lease_ = store_->new_lease_end() - os::time_with_suspensions();
     const int process_ = os::cached_process_id();
+    const std::chrono::nanoseconds start_ = os::time_with_suspensions();
+    const milliseconds max_hold_;
+    const std::function<void(const error&)> on_lost_;
     mutable published_lease lease_;
     std::atomic<bool> is_committing_{false};
+    std::atomic<bool> is_given_up_;  // The application has ended the lease, so its end is no loss.
 
     std::mutex mutex_;
     std::condition_variable changed_;
