@@ -135,6 +135,9 @@ public:
     /// Returns the Redis key that records the holders.
     [[nodiscard]] const std::string& main_key() const noexcept { return store_->key; }
 
+    /// Deleted because std::lock_guard and similar types need the lockable adapter.
+    void lock() const = delete;  // Wrap the lock in a lockable.
+
 protected:
     /// @cond INTERNAL
     acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept
@@ -192,6 +195,8 @@ protected:
     /// @endcond
 
 private:
+    friend class lockable;
+
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
 

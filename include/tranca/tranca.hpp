@@ -2,7 +2,7 @@
 
 /// @file
 /// Includes the core, which is a hiredis connection and the locks and semaphores of *Redis in Action*. It needs only
-/// C++17 and hiredis, and starts no thread except that of a renewing_guard.
+/// C++17 and hiredis, and starts no thread except to renew the lease of a renewing_guard or lockable.
 ///
 /// The headers in `tranca/adapters` and the managed locks in managed.hpp are separate.
 
@@ -11,6 +11,7 @@
 #include <tranca/adapter.hpp>
 #include <tranca/connection.hpp>
 #include <tranca/guard.hpp>
+#include <tranca/lockable.hpp>
 #include <tranca/renewing_guard.hpp>
 
 // Read these in order, because each stage fixes a failure mode of the one before it.

@@ -20,6 +20,7 @@ namespace os = managed::detail::os;
 
 using managed::acquirable;
 using managed::guard;
+using managed::lockable;
 using managed::semaphore_options;
 using managed::detail::connection;
 
