@@ -27,7 +27,7 @@ option(TRANCA_WARNINGS_AS_ERRORS "Treat compiler warnings as errors in a top-lev
 option(TRANCA_UNITY "Use a unity build, which is faster but can hide a missing include" ON)
 option(TRANCA_PLAIN_POSIX "Avoid Linux-specific system calls, to test the macOS and FreeBSD code on Linux" OFF)
 mark_as_advanced(TRANCA_UNITY TRANCA_PLAIN_POSIX)
-set(TRANCA_WITH_TLS AUTO CACHE STRING "TLS in the managed locks: AUTO (if OpenSSL is found), ON or OFF")
+set(TRANCA_WITH_TLS AUTO CACHE STRING "TLS, which needs OpenSSL and for the core also hiredis_ssl: AUTO, ON or OFF")
 set_property(CACHE TRANCA_WITH_TLS PROPERTY STRINGS AUTO ON OFF)
 set(TRANCA_SANITIZE "" CACHE STRING "Sanitizers: empty, address (with undefined) or thread")
 set_property(CACHE TRANCA_SANITIZE PROPERTY STRINGS "" address thread)
@@ -63,11 +63,11 @@ list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 # MODULE selects cmake/FindHiredis.cmake even if CMAKE_FIND_PACKAGE_PREFER_CONFIG is set, as it is under Conan.
 find_package(Hiredis 0.14.1 MODULE REQUIRED)
 find_package(Threads REQUIRED)
+include(cmake/tls.cmake)
 
 add_subdirectory(src)
 
 if(TRANCA_BUILD_MANAGED)
-  include(cmake/tls.cmake)
   add_subdirectory(src/managed)
 else()
   # CMake reports a link item with "::" as a missing target, and so shows this sentence to a project that links the stub.

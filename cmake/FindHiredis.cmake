@@ -6,7 +6,8 @@
 # of hiredis in one program would conflict. Otherwise the module searches only HIREDIS_ROOT (a CMake or environment variable)
 # if it is set, or else CMake's default locations. With the vcpkg toolchain, it uses the vcpkg package.
 #
-# Sets Hiredis_FOUND and Hiredis_VERSION. The target Hiredis::hiredis is included as <hiredis/...>.
+# Sets Hiredis_FOUND and Hiredis_VERSION. The target Hiredis::hiredis is included as <hiredis/...>. If that hiredis comes with
+# hiredis_ssl, the module also sets Hiredis_ssl_FOUND and defines Hiredis::ssl, whose users have to link OpenSSL too.
 
 # Returns the first of these targets that exists, or an empty string.
 function(_hiredis_target result)
@@ -57,27 +58,38 @@ endif()
 if(NOT "${HIREDIS_ROOT}" STREQUAL "${_HIREDIS_LAST_ROOT}")
   unset(HIREDIS_INCLUDE_DIR CACHE)
   unset(HIREDIS_LIBRARY CACHE)
+  unset(HIREDIS_SSL_LIBRARY CACHE)
   set(_HIREDIS_LAST_ROOT "${HIREDIS_ROOT}" CACHE INTERNAL "")
 endif()
 
 # Only vcpkg's package file knows both the debug and the release library.
 if(VCPKG_TOOLCHAIN AND NOT HIREDIS_ROOT AND NOT TARGET hiredis)
   find_package(hiredis CONFIG QUIET)
+  find_package(hiredis_ssl CONFIG QUIET)
 endif()
 
 _hiredis_target(_hiredis_own hiredis::hiredis hiredis)
 if(_hiredis_own)
   set(HIREDIS_LIBRARY ${_hiredis_own})
   _hiredis_include_dir(HIREDIS_INCLUDE_DIR ${_hiredis_own})
+  _hiredis_target(HIREDIS_SSL_LIBRARY hiredis::hiredis_ssl hiredis_ssl)
 else()
   find_library(HIREDIS_LIBRARY hiredis ${_hiredis_where} PATH_SUFFIXES ${_hiredis_lib_suffixes} DOC "hiredis")
+  # The hiredis_ssl in any other directory would belong to another version.
+  get_filename_component(_hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
+  find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${_hiredis_directory}" NO_DEFAULT_PATH DOC "hiredis_ssl")
 endif()
 # A target need not list its include directory if that is on the default search path.
 if(NOT HIREDIS_INCLUDE_DIR)
   find_path(HIREDIS_INCLUDE_DIR hiredis/hiredis.h ${_hiredis_where} PATH_SUFFIXES include
             DOC "Directory that contains hiredis/hiredis.h")
 endif()
-mark_as_advanced(HIREDIS_INCLUDE_DIR HIREDIS_LIBRARY)
+mark_as_advanced(HIREDIS_INCLUDE_DIR HIREDIS_LIBRARY HIREDIS_SSL_LIBRARY)
+
+set(Hiredis_ssl_FOUND FALSE)
+if(HIREDIS_SSL_LIBRARY AND EXISTS "${HIREDIS_INCLUDE_DIR}/hiredis/hiredis_ssl.h")
+  set(Hiredis_ssl_FOUND TRUE)
+endif()
 
 set(Hiredis_VERSION "")
 if(HIREDIS_INCLUDE_DIR)
@@ -96,7 +108,7 @@ find_package_handle_standard_args(
   Hiredis
   REQUIRED_VARS HIREDIS_LIBRARY HIREDIS_INCLUDE_DIR
   VERSION_VAR Hiredis_VERSION
-  HANDLE_VERSION_RANGE
+  HANDLE_VERSION_RANGE HANDLE_COMPONENTS
   REASON_FAILURE_MESSAGE
     "Debian, Ubuntu: install the package libhiredis-dev. macOS: brew install hiredis. Windows: vcpkg install hiredis. Elsewhere: set HIREDIS_ROOT to the prefix that holds include/hiredis/hiredis.h.")
 
@@ -112,7 +124,12 @@ if(Hiredis_FOUND AND NOT TARGET Hiredis::hiredis)
   endif()
   set_property(TARGET Hiredis::hiredis PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${HIREDIS_INCLUDE_DIR}")
 endif()
+if(Hiredis_FOUND AND Hiredis_ssl_FOUND AND NOT TARGET Hiredis::ssl)
+  add_library(Hiredis::ssl INTERFACE IMPORTED)
+  set_property(TARGET Hiredis::ssl PROPERTY INTERFACE_LINK_LIBRARIES "${HIREDIS_SSL_LIBRARY}" Hiredis::hiredis)
+endif()
 
+unset(_hiredis_directory)
 unset(_hiredis_own)
 unset(_hiredis_where)
 unset(_hiredis_lib_suffixes)

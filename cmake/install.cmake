@@ -32,6 +32,13 @@ if(TRANCA_BUILD_MANAGED AND NOT BUILD_SHARED_LIBS)
   endif()
 endif()
 
+set(TRANCA_HIREDIS_COMPONENTS "")
+set(TRANCA_PC_CORE_REQUIRES "")
+if(TRANCA_CORE_HAS_TLS)
+  set(TRANCA_HIREDIS_COMPONENTS "COMPONENTS ssl")
+  set(TRANCA_PC_CORE_REQUIRES "hiredis_ssl, openssl,")
+endif()
+
 configure_package_config_file(cmake/tranca-config.cmake.in "${PROJECT_BINARY_DIR}/package/tranca-config.cmake"
                               INSTALL_DESTINATION "${tranca_package_dir}" NO_SET_AND_CHECK_MACRO)
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/package/tranca-config-version.cmake"
@@ -90,7 +97,7 @@ set(CPACK_STRIP_FILES ON)
 if(TRANCA_BUILD_MANAGED)
   string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libfmt-dev")
 endif()
-if(TRANCA_HAS_TLS)
+if(TRANCA_CORE_HAS_TLS OR (TRANCA_BUILD_MANAGED AND TRANCA_HAS_TLS))
   string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libssl-dev")
 endif()
 include(CPack)

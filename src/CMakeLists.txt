@@ -6,6 +6,10 @@ set_target_properties(tranca_header_only PROPERTIES EXPORT_NAME header_only)
 target_compile_features(tranca_header_only INTERFACE cxx_std_17)
 target_link_libraries(tranca_header_only INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
 tranca_include_directory(tranca_header_only)
+if(TRANCA_CORE_HAS_TLS)
+  target_link_libraries(tranca_header_only INTERFACE Hiredis::ssl OpenSSL::SSL OpenSSL::Crypto)
+  target_compile_definitions(tranca_header_only INTERFACE TRANCA_WITH_TLS=1)
+endif()
 
 # Adds a library that a subproject builds only if something links it. It is position-independent even if it is static,
 # so that it can be linked into a shared object, such as a plugin.

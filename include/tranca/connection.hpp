@@ -59,15 +59,15 @@ public:
 
     /// Uses the server at `url`, which is a string in one of the forms that connection_options::parse() accepts.
     /// @throws error with errc::invalid_url if the URL is null, is malformed or needs managed::client, or with
-    ///     errc::invalid_argument for an invalid setting.
+    ///     the errors of the next constructor.
     template <class String, class = std::enable_if_t<std::is_convertible_v<const String&, std::string_view>>>
     explicit connection(const String& url) : connection(connection_options::parse(url)) {}
 
     /// Uses the server that `options` describes.
-    /// @throws error with errc::invalid_argument for a bad option.
+    /// @throws error with errc::invalid_argument for a bad option, or errc::tls_failed if this build has no TLS.
     explicit connection(const connection_options& options);
 
-    /// Opens its contexts with a function, which lets you set up TLS.
+    /// Opens its contexts with a function, for a setup that connection_options cannot express.
     ///
     /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
     ///     redisSetTimeout(), or otherwise two seconds.

@@ -34,13 +34,14 @@ struct connection_options {
     std::string user{};              ///< An ACL user, or empty for the default user.
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
-    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS resolution.
+    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, and again for the TLS handshake.
     timespan command_timeout{
-        default_timeout};      ///< The timeout for each round trip, and for the wait for a free context.
-    int max_connections = 16;  ///< The number of contexts that concurrent requests may open.
+        default_timeout};              ///< The timeout for each round trip, and for the wait for a free context.
+    int max_connections = 16;          ///< The number of contexts that concurrent requests may open.
+    std::optional<tls_options> tls{};  ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
 
-    /// Parses `host:port`, `redis://user:password@host:port/database` or `unix:///path`. The syntax is that of
-    /// managed::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
+    /// Parses `host:port`, `redis://user:password@host:port/database`, the same with `rediss://` for TLS, or `unix:///path`.
+    /// The query parameters are `db`, `connect_timeout`, `command_timeout`, `max_connections` and those of tls_options.
     ///
     /// @throws error with errc::invalid_url if the URL is malformed or needs managed::client. The message never
     ///     contains the password.

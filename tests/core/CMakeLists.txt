@@ -31,13 +31,3 @@ if(TRANCA_BUILD_EXAMPLES)
   add_dependencies(core_test tranca_example_first_lock tranca_example_borrowed_context tranca_example_calls_per_account)
   target_compile_definitions(core_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_first_lock>")
 endif()
-
-# hiredis has had TLS since version 1.0, in an optional library.
-get_filename_component(hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
-find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${hiredis_directory}" NO_DEFAULT_PATH)
-find_package(OpenSSL QUIET)
-if(HIREDIS_SSL_LIBRARY AND OpenSSL_FOUND AND TRANCA_WITH_TLS)
-  target_link_libraries(core_test PRIVATE "${HIREDIS_SSL_LIBRARY}" OpenSSL::SSL)
-  target_compile_definitions(core_test PRIVATE TRANCA_TEST_HIREDIS_SSL=1)
-  target_compile_options(core_test PRIVATE -Wno-old-style-cast -Wno-cast-qual) # for the macros of OpenSSL
-endif()

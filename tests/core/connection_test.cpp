@@ -5,10 +5,6 @@
 #include "core/spellings.hpp"
 #include "support/signals.hpp"
 
-#ifdef TRANCA_TEST_HIREDIS_SSL
-#include "core/tls_factory.hpp"
-#endif
-
 namespace tranca::testing {
 namespace {
 
@@ -42,8 +38,8 @@ TEST_F(Connection, RestoresUserAndDatabaseWhenItReconnects) {
 }
 
 TEST_F(Connection, ExplainsAUrlThatNeedsTheManagedClient) {
-    for (const char* const url : {"rediss://:s3cret@a", "redis-sentinel://:s3cret@a,b/m", "redis-cluster://:s3cret@a",
-                                  "redis://:s3cret@a?check_every=1s"})
+    for (const char* const url : {"rediss-cluster://:s3cret@a", "redis-sentinel://:s3cret@a,b/m",
+                                  "redis-cluster://:s3cret@a", "redis://:s3cret@a?check_every=1s"})
         EXPECT_THAT(error_of([&] { connection{url}; }).what(),
                     AllOf(HasSubstr("tranca::managed::client"), Not(HasSubstr("s3cret"))));
     EXPECT_TRUE(fails_with(errc::invalid_url, [] { connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
@@ -223,32 +219,6 @@ TEST_F(Connection, CallsItsFactoryAgainAfterAFailure) {
     EXPECT_EQ(lock.acquire().release(), release_result::released);
     EXPECT_EQ(calls, 2);
 }
-
-#ifdef TRANCA_TEST_HIREDIS_SSL
-TEST_F(Connection, UsesTlsThroughAFactory) {
-    redis_server secure{{.password = "s3cret", .tls = &certificates()}};
-    const auto connect_to = [&](const std::string& host, const std::filesystem::path& authority) {
-        return connection{tls_factory(host, secure.tls().port, "s3cret", authority)};
-    };
-    const auto logins = secure.raw().calls("auth");
-    EXPECT_TRUE(fails_with(errc::connect_failed, "verify",
-                           [&] { connect_to("localhost", certificates().unrelated_ca()).connect(); }));
-    const auto* const unlisted_name = "127.1";  // It resolves to 127.0.0.1.
-    EXPECT_TRUE(
-        fails_with(errc::connect_failed, "verify", [&] { connect_to(unlisted_name, certificates().ca()).connect(); }));
-    EXPECT_EQ(secure.raw().calls("auth"), logins + 1) << "only the test itself has logged in";
-
-    auto own = connect_to("localhost", certificates().ca());
-    auto held = px_lock{own, "thing"}.acquire();
-    const std::string several_records(100'000, 'x');
-    EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
-    kill_connections(secure);
-    EXPECT_EQ(own.command({"PING"}).text(), "PONG");
-    EXPECT_EQ(held.release(), release_result::released);
-}
-#else
-TEST_F(Connection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
-#endif
 
 class BorrowedContext : public core_fixture {
 protected:

@@ -13,13 +13,14 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
     if (parts.scheme.target == detail::url_target::unix_socket) {
         if (parts.socket_path.empty()) detail::reject_url("a Unix socket needs a path");
         options.unix_socket = parts.socket_path;
-    } else if (parts.scheme.target == detail::url_target::server && !parts.scheme.uses_tls) {
+    } else if (parts.scheme.target == detail::url_target::server) {
         options.host = parts.hosts.front().host;
         options.port = parts.hosts.front().port;
     } else {
         detail::reject_url(std::string{parts.scheme.name} +
                            ":// needs tranca::managed::client, or an adapter for your own Redis client");
     }
+    if (parts.scheme.uses_tls) options.tls = parts.tls;
     options.user = parts.user;
     options.password = parts.password;
     options.database = parts.database;

@@ -1,6 +1,7 @@
 #pragma once
 
-// The syntax of Redis URLs, which managed/endpoint.hpp documents. The callers interpret the query parameters.
+// The syntax of Redis URLs, which managed/endpoint.hpp documents. The callers interpret the query parameters
+// other than those of TLS.
 
 #include <array>
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/parsing.hpp>
 #include <tranca/detail/util/strings.hpp>
+#include <tranca/tls_options.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -51,6 +53,7 @@ struct url_parts {
     std::string socket_path;
     std::string master_name;
     int database = 0;
+    tls_options tls;
     std::vector<std::pair<std::string, std::string>> options;
 };
 
@@ -165,13 +168,29 @@ inline void parse_path(url_parts& parts, std::string_view path) {
     if (path.size() > 1) parts.database = database_number(path.substr(1));
 }
 
+/// Returns false if the option is not about TLS.
+[[nodiscard]] inline bool parse_tls_option(url_parts& parts, std::string_view name, const std::string& value) {
+    if (name == "ca_file") parts.tls.ca_file = value;
+    else if (name == "ca_directory") parts.tls.ca_directory = value;
+    else if (name == "certificate") parts.tls.certificate = value;
+    else if (name == "private_key") parts.tls.private_key = value;
+    else if (name == "server_name") parts.tls.server_name = value;
+    else if (name == "verify") parts.tls.verify = value != "no";
+    else return false;
+    if (!parts.scheme.uses_tls) reject_url("the option " + std::string{name} + " needs rediss://");
+    if (name == "verify" && value != "yes" && value != "no") reject_url("verify must be yes or no");
+    return true;
+}
+
 inline void parse_query(url_parts& parts, std::string_view query) {
     while (!query.empty()) {
         auto item = take_item(query, "&");
         if (item.empty()) continue;
         if (item.find('=') == std::string_view::npos) reject_url("an option has no value (name=value)");
         const auto name = take_item(item, "=");
-        parts.options.emplace_back(name, percent_decode(item, "options"));
+        const auto value = percent_decode(item, "options");
+        const bool is_tls_option = parse_tls_option(parts, name, value);
+        if (!is_tls_option) parts.options.emplace_back(name, value);
     }
 }
 

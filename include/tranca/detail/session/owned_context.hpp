@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <tranca/detail/session/tcp_connect.hpp>
+#include <tranca/detail/session/tls_connect.hpp>
 #include <tranca/options.hpp>
 
 namespace tranca {
@@ -18,8 +19,13 @@ inline void validate(const connection_options& options) {
     const auto require = [](bool is_valid, const char* rule) {
         if (!is_valid) throw error(errc::invalid_argument, rule);
     };
-    require((options.host + options.unix_socket).find('\0') == std::string::npos,
-            "host and unix_socket must not contain a NUL byte");
+    const auto tls = options.tls.value_or(tls_options{});
+    for (const auto& each : {options.host, options.unix_socket, tls.ca_file, tls.ca_directory, tls.certificate,
+                             tls.private_key, tls.server_name})
+        require(each.find('\0') == std::string::npos,
+                "host, unix_socket and the TLS options must not contain a NUL byte");
+    require(tls.certificate.empty() == tls.private_key.empty(), "certificate and private_key must be set together");
+    require(!options.tls || options.unix_socket.empty(), "TLS is not supported on a Unix socket");
     require(options.unix_socket.size() <= os::max_unix_socket_path, "unix_socket is too long");
     if (options.unix_socket.empty()) {
         require(!options.host.empty() && options.host.find_first_of("/@ ,;=?") == std::string::npos,
@@ -30,6 +36,10 @@ inline void validate(const connection_options& options) {
     require(options.database >= 0, "database must not be negative");
     require_positive(options.connect_timeout, "connect_timeout");
     require_positive(options.command_timeout, "command_timeout");
+}
+
+[[nodiscard]] inline std::string server_of(const connection_options& options) {
+    return printable(options.host + ':' + std::to_string(options.port));
 }
 
 /// Throws unless a reply to PING shows that the server accepts requests. An ACL may deny the command itself.
@@ -91,20 +101,23 @@ template <class Connect>
 }
 
 /// A context that a connection has opened for itself. The context is never exposed, so one that was opened from
-/// options cannot be using TLS, and only those take write_path::socket.
+/// options without TLS cannot be using it, and only those take write_path::socket.
 class owned_context {
 public:
     /// Connects and logs in as `options` describe.
     ///
+    /// @param secure What starts TLS, if the options ask for that.
     /// @param previous The address of the previous context, or an empty one to start afresh.
     /// @param is_addition Whether other contexts are open, so that this one has to use their address.
-    owned_context(const connection_options& options, const os::numeric_address& previous, bool is_addition)
-        : timeout_(options.command_timeout), path_(write_path::socket) {
+    owned_context(const connection_options& options, const tls_connector& secure, const os::numeric_address& previous,
+                  bool is_addition)
+        : timeout_(options.command_timeout), path_(options.tls ? write_path::hiredis : write_path::socket) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
         ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
-        handshake(*context_, options, is_addition);
+        if (options.tls) secure(*context_, is_addition, [&] { handshake(*context_, options, true); });
+        else handshake(*context_, options, is_addition);
     }
 
     /// Calls the application's factory, and gives its context the default timeout unless it has one.
@@ -142,7 +155,7 @@ private:
     }
 
     void connect_to_host(const connection_options& options, const std::vector<os::numeric_address>& addresses) {
-        const auto server = printable(options.host + ':' + std::to_string(options.port));
+        const auto server = server_of(options);
         const auto connect = [&] { return connect_tcp(addresses, options.connect_timeout, server, address_); };
         context_ = adopt(connect, server);
     }

@@ -28,8 +28,9 @@ public:
     explicit owned_pool(const connection_options& options)
         : owned_pool(options.max_connections, options.command_timeout) {
         hiredis::validate(options);
-        open_ = [options](const os::numeric_address& previous, bool is_addition) {
-            return hiredis::owned_context{options, previous, is_addition};
+        const auto secure = options.tls ? hiredis::make_tls_connector(options, hiredis::server_of(options)) : nullptr;
+        open_ = [options, secure](const os::numeric_address& previous, bool is_addition) {
+            return hiredis::owned_context{options, secure, previous, is_addition};
         };
     }
 

@@ -49,7 +49,10 @@ inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeou
     ::poll(entries, static_cast<nfds_t>(count), timeout.count());
 }
 
-inline void make_blocking(int socket) noexcept { ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK); }
+inline void set_blocking(int socket, bool is_blocking) noexcept {
+    const int flags = ::fcntl(socket, F_GETFL);
+    ::fcntl(socket, F_SETFL, is_blocking ? flags & ~O_NONBLOCK : flags | O_NONBLOCK);
+}
 
 /// Returns the socket's receive timeout, or zero if it has none.
 [[nodiscard]] inline std::chrono::milliseconds receive_timeout(int socket) noexcept {
@@ -85,8 +88,8 @@ inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeou
     ::WSAPoll(entries, static_cast<ULONG>(count), timeout.count());
 }
 
-inline void make_blocking(SOCKET socket) noexcept {
-    u_long is_non_blocking = 0;
+inline void set_blocking(SOCKET socket, bool is_blocking) noexcept {
+    u_long is_non_blocking = is_blocking ? 0 : 1;
     ::ioctlsocket(socket, static_cast<long>(FIONBIO), &is_non_blocking);
 }
 
@@ -107,26 +110,27 @@ inline void reserve_standard_streams() noexcept {}
 
 #endif
 
-/// Waits until a read would not block. Returns false after the timeout, or if a signal interrupts the wait.
-[[nodiscard]] inline bool wait_until_readable(socket_handle socket, poll_timeout timeout) noexcept {
-    pollfd entry{socket, POLLIN, 0};
+/// Waits for `events` or a failure, and returns what has occurred. That is zero after the timeout or a signal.
+inline short wait_until_ready(socket_handle socket, short events, poll_timeout timeout) noexcept {
+    pollfd entry{socket, events, 0};
     poll_sockets(&entry, 1, timeout);
-    return entry.revents != 0;
+    return entry.revents;
+}
+
+[[nodiscard]] inline bool wait_until_readable(socket_handle socket, poll_timeout timeout) noexcept {
+    return wait_until_ready(socket, POLLIN, timeout) != 0;
 }
 
 [[nodiscard]] inline bool is_writable(socket_handle socket) noexcept {
-    pollfd entry{socket, POLLOUT, 0};
-    poll_sockets(&entry, 1, poll_timeout::zero());
-    return entry.revents == POLLOUT;
+    return wait_until_ready(socket, POLLOUT, poll_timeout::zero()) == POLLOUT;
 }
 
 /// Returns whether the peer has closed or reset the connection. Unread data alone does not mean that, because it may be
 /// a TLS session ticket or a RESP3 push message.
 [[nodiscard]] inline bool is_closed_by_peer(socket_handle socket) noexcept {
 #ifdef POLLRDHUP
-    pollfd entry{socket, POLLRDHUP, 0};  // This also sees past unread data, such as the close_notify of TLS.
-    poll_sockets(&entry, 1, poll_timeout::zero());
-    return entry.revents != 0;
+    // This also sees past unread data, such as the close_notify of TLS.
+    return wait_until_ready(socket, POLLRDHUP, poll_timeout::zero()) != 0;
 #else
     if (!wait_until_readable(socket, poll_timeout::zero())) return false;
     char byte = 0;

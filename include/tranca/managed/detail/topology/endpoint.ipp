@@ -32,11 +32,6 @@ deployment deployment_of(const detail::url_scheme& scheme) {
 
 [[noreturn]] void reject_endpoint(std::string_view text) { detail::reject_argument("endpoint: {}", text); }
 
-bool yes_or_no(std::string_view text, std::string_view option) {
-    if (text != "yes" && text != "no") reject_url(fmt::format("{} must be yes or no", option));
-    return text == "yes";
-}
-
 // Accepts an optional zone ID, as in fe80::1%eth0.
 bool is_ipv6(const std::string& text) { return detail::os::is_ipv6_address(text.substr(0, text.find('%'))); }
 
@@ -65,21 +60,11 @@ endpoint::address translate(const std::map<endpoint::address, endpoint::address>
 }
 
 void apply_option(endpoint& target, const std::string& name, const std::string& value) {
-    const auto tls = [&]() -> tls_options& {
-        if (target.kind != transport::tls) reject_url(fmt::format("the option {} needs rediss://", name));
-        return target.tls;
-    };
     if (name == "db") target.database = database_number(value);
     else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
     else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
     else if (name == "password_file") target.password_file = value;
     else if (name == "client_name") target.client_name = value;
-    else if (name == "ca_file") tls().ca_file = value;
-    else if (name == "ca_directory") tls().ca_directory = value;
-    else if (name == "certificate") tls().certificate = value;
-    else if (name == "private_key") tls().private_key = value;
-    else if (name == "server_name") tls().server_name = value;
-    else if (name == "verify") tls().verify = yes_or_no(value, name);
     else if (name == "sentinel_user") target.sentinel_user = value;
     else if (name == "sentinel_password") target.sentinel_password = value;
     else if (name == "sentinel_password_file") target.sentinel_password_file = value;
@@ -164,6 +149,7 @@ endpoint endpoint::parse(std::string_view url) {
                     .user = parts.user,
                     .password = parts.password,
                     .database = parts.database,
+                    .tls = parts.tls,
                     .servers = deployment_of(parts.scheme),
                     .master_name = parts.master_name};
     apply_hosts(target, parts.hosts);

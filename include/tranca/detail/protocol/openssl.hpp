@@ -1,0 +1,86 @@
+#pragma once
+
+// Turns tls_options into the objects of OpenSSL. Each function takes the name of the server for its errors.
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <memory>
+#include <string>
+
+#include <tranca/error.hpp>
+#include <tranca/tls_options.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail::openssl {
+
+using context_ptr = std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)>;
+using session_ptr = std::unique_ptr<SSL, decltype(&::SSL_free)>;
+
+[[noreturn]] inline void fail(const std::string& server, const std::string& reason, errc code = errc::tls_failed) {
+    throw error(code, "starting TLS with " + server + ": " + reason);
+}
+
+/// Describes this thread's oldest error, and clears all of them.
+[[nodiscard]] inline std::string take_error() {
+    const char* const reason = ::ERR_reason_error_string(::ERR_peek_error());
+    ::ERR_clear_error();
+    return reason == nullptr ? "unknown reason" : reason;
+}
+
+/// Loads the trusted CAs and the client certificate. Those of the system take about 60 ms.
+[[nodiscard]] inline context_ptr make_context(const tls_options& tls, const std::string& server) {
+    const auto require = [&](bool has_succeeded, const std::string& step) {
+        if (!has_succeeded) fail(server, step + ": " + take_error());
+    };
+    const auto or_null = [](const std::string& path) { return path.empty() ? nullptr : path.c_str(); };
+    ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A static guard releases after main() has returned.
+    context_ptr context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
+    auto* const settings = context.get();
+    require(context && ::SSL_CTX_set_min_proto_version(settings, TLS1_2_VERSION) == 1, "initializing OpenSSL");
+
+    ::SSL_CTX_set_verify(settings, tls.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+    if (tls.verify) {
+        const int loaded = tls.ca_file.empty() && tls.ca_directory.empty()
+                               ? ::SSL_CTX_set_default_verify_paths(settings)
+                               : ::SSL_CTX_load_verify_locations(settings, or_null(tls.ca_file), or_null(tls.ca_directory));
+        require(loaded == 1, "the CA certificates (ca_file, ca_directory) cannot be read");
+    }
+    if (tls.certificate.empty()) return context;
+    require(::SSL_CTX_use_certificate_chain_file(settings, tls.certificate.c_str()) == 1, "the certificate cannot be read");
+    require(::SSL_CTX_use_PrivateKey_file(settings, tls.private_key.c_str(), SSL_FILETYPE_PEM) == 1,
+            "the private_key cannot be read or does not match the certificate");
+    return context;
+}
+
+/// Returns a session that accepts only a certificate for `name`, which is a host name or an IP address.
+[[nodiscard]] inline session_ptr make_session(SSL_CTX& context, const std::string& name, const std::string& server) {
+    session_ptr session{::SSL_new(&context), &::SSL_free};
+    if (!session) fail(server, take_error());
+    auto* const checks = ::SSL_get0_param(session.get());
+    // Older versions of OpenSSL would take a name such as 10.0.0.1.example.com for an address.
+    const bool is_numeric = name.find(':') != std::string::npos || name.find_first_not_of("0123456789.") == std::string::npos;
+    if (is_numeric && ::X509_VERIFY_PARAM_set1_ip_asc(checks, name.c_str()) == 1) return session;
+    if (::SSL_set_tlsext_host_name(session.get(), name.c_str()) == 1 &&
+        ::X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1)
+        return session;
+    fail(server, "the name of the server cannot be checked: " + take_error());
+}
+
+/// Explains why a handshake has failed, and clears this thread's errors.
+[[nodiscard]] inline std::string handshake_error(const SSL& session) {
+    auto reason = take_error();
+    const long result = ::SSL_get_verify_result(&session);
+    if (result == X509_V_OK) return reason;
+    reason = std::string{"the server's certificate: "} + ::X509_verify_cert_error_string(result);
+    if (result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID) return reason;
+    if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        return reason + "; server_name= in the URL sets the name to expect";
+    return reason + "; ca_file= in the URL sets the CA to trust";
+}
+
+}  // namespace detail::openssl
+}  // namespace TRANCA_ABI
+}  // namespace tranca
