@@ -34,7 +34,7 @@ struct connection_options {
     std::string user{};              ///< An ACL user, or empty for the default user.
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
-    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, and again for the TLS handshake.
+    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS, and again for TLS.
     timespan command_timeout{
         default_timeout};              ///< The timeout for each round trip, and for the wait for a free context.
     int max_connections = 16;          ///< The number of contexts that concurrent requests may open.

@@ -23,6 +23,14 @@ using session_ptr = std::unique_ptr<SSL, decltype(&::SSL_free)>;
     throw error(code, "starting TLS with " + server + ": " + reason);
 }
 
+/// Must precede any other use of OpenSSL for a new connection. A static guard releases after main() has returned, so
+/// OpenSSL must not shut down at exit, although it will if the application has initialized it first.
+inline void initialize(const std::string& server) {
+    const bool is_running = ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1;
+    if (!is_running) fail(server, "OpenSSL has shut down");
+    ::ERR_clear_error();
+}
+
 /// Describes this thread's oldest error, and clears all of them.
 [[nodiscard]] inline std::string take_error() {
     const char* const reason = ::ERR_reason_error_string(::ERR_peek_error());
@@ -36,44 +44,49 @@ using session_ptr = std::unique_ptr<SSL, decltype(&::SSL_free)>;
         if (!has_succeeded) fail(server, step + ": " + take_error());
     };
     const auto or_null = [](const std::string& path) { return path.empty() ? nullptr : path.c_str(); };
-    ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A static guard releases after main() has returned.
     context_ptr context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
     auto* const settings = context.get();
     require(context && ::SSL_CTX_set_min_proto_version(settings, TLS1_2_VERSION) == 1, "initializing OpenSSL");
 
     ::SSL_CTX_set_verify(settings, tls.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
     if (tls.verify) {
-        const int loaded = tls.ca_file.empty() && tls.ca_directory.empty()
-                               ? ::SSL_CTX_set_default_verify_paths(settings)
-                               : ::SSL_CTX_load_verify_locations(settings, or_null(tls.ca_file), or_null(tls.ca_directory));
+        const int loaded =
+            tls.ca_file.empty() && tls.ca_directory.empty()
+                ? ::SSL_CTX_set_default_verify_paths(settings)
+                : ::SSL_CTX_load_verify_locations(settings, or_null(tls.ca_file), or_null(tls.ca_directory));
         require(loaded == 1, "the CA certificates (ca_file, ca_directory) cannot be read");
     }
     if (tls.certificate.empty()) return context;
-    require(::SSL_CTX_use_certificate_chain_file(settings, tls.certificate.c_str()) == 1, "the certificate cannot be read");
+    ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; });  // Never prompt on stdin.
+    require(::SSL_CTX_use_certificate_chain_file(settings, tls.certificate.c_str()) == 1,
+            "the certificate cannot be read");
     require(::SSL_CTX_use_PrivateKey_file(settings, tls.private_key.c_str(), SSL_FILETYPE_PEM) == 1,
-            "the private_key cannot be read or does not match the certificate");
+            "the private_key cannot be read, is encrypted or does not match the certificate");
     return context;
 }
 
 /// Returns a session that accepts only a certificate for `name`, which is a host name or an IP address.
-[[nodiscard]] inline session_ptr make_session(SSL_CTX& context, const std::string& name, const std::string& server) {
+[[nodiscard]] inline session_ptr make_session(SSL_CTX& context, std::string name, const std::string& server) {
     session_ptr session{::SSL_new(&context), &::SSL_free};
     if (!session) fail(server, take_error());
     auto* const checks = ::SSL_get0_param(session.get());
     // Older versions of OpenSSL would take a name such as 10.0.0.1.example.com for an address.
-    const bool is_numeric = name.find(':') != std::string::npos || name.find_first_not_of("0123456789.") == std::string::npos;
-    if (is_numeric && ::X509_VERIFY_PARAM_set1_ip_asc(checks, name.c_str()) == 1) return session;
-    if (::SSL_set_tlsext_host_name(session.get(), name.c_str()) == 1 &&
-        ::X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1)
-        return session;
-    fail(server, "the name of the server cannot be checked: " + take_error());
+    const bool is_numeric =
+        name.find(':') != std::string::npos || name.find_first_not_of("0123456789.") == std::string::npos;
+    const bool is_address = is_numeric && ::X509_VERIFY_PARAM_set1_ip_asc(checks, name.c_str()) == 1;
+    if (is_address) return session;
+    const bool is_set =
+        ::SSL_ctrl(session.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data()) == 1 &&
+        ::X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1;
+    if (!is_set) fail(server, "the name of the server cannot be checked: " + take_error());
+    return session;
 }
 
 /// Explains why a handshake has failed, and clears this thread's errors.
 [[nodiscard]] inline std::string handshake_error(const SSL& session) {
     auto reason = take_error();
     const long result = ::SSL_get_verify_result(&session);
-    if (result == X509_V_OK) return reason;
+    if (result == X509_V_OK || ::SSL_get_verify_mode(&session) == SSL_VERIFY_NONE) return reason;
     reason = std::string{"the server's certificate: "} + ::X509_verify_cert_error_string(result);
     if (result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID) return reason;
     if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)

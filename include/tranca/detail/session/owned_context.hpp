@@ -111,7 +111,9 @@ public:
     /// @param is_addition Whether other contexts are open, so that this one has to use their address.
     owned_context(const connection_options& options, const tls_connector& secure, const os::numeric_address& previous,
                   bool is_addition)
-        : timeout_(options.command_timeout), path_(options.tls ? write_path::hiredis : write_path::socket) {
+        : timeout_(options.command_timeout),
+          path_(options.tls ? write_path::hiredis : write_path::socket),
+          uses_tls_(options.tls.has_value()) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
@@ -135,6 +137,7 @@ public:
 
     /// Returns one reply per command, as round_trip() does.
     [[nodiscard]] std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
+        if (uses_tls_) clear_tls_errors();
         auto replies = round_trip(*context_, commands, timeout_, undo, path_);
         invalidate_if_demoted(*context_, commands, replies);
         return replies;
@@ -174,6 +177,7 @@ private:
     context_ptr context_;
     milliseconds timeout_;
     write_path path_ = write_path::hiredis;
+    bool uses_tls_ = false;  // A factory may use it too, but in blocking mode.
     os::numeric_address address_;
 };
 

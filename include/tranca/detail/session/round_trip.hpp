@@ -1,6 +1,6 @@
 #pragma once
 
-// Sends commands through a blocking redisContext and reads their replies.
+// Sends commands through a redisContext and reads their replies.
 //
 // This does the work of redisGetReply(), which cannot be used directly because it raises SIGPIPE on a closed
 // connection, and restarts its timeout after every signal.
@@ -128,6 +128,7 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
         check(context, ::redisBufferWrite(&context, &is_done));
         if (is_done != 0) return;
         if (clock::now() >= deadline) throw error(errc::timeout, "sending a request", effect::in_doubt);
+        os::wait_until_ready(context.fd, POLLOUT, poll_timeout_until(deadline));
     }
 }
 
@@ -159,11 +160,11 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
     }
 }
 
-/// Writes a short command if that cannot block, and ignores any failure.
+/// Writes as much of a command as the socket takes at once, and ignores any failure. The context is unusable afterward.
 inline void send_without_waiting(redisContext& context, const arguments& command) {
-    constexpr std::size_t max_size = 2'000;  // A writable socket has at least this much room.
     const auto request = encode({words_of(command)});
-    if (request.size() > max_size || context.err != 0 || !os::is_writable(context.fd)) return;
+    if (context.err != 0) return;
+    os::set_blocking(context.fd, false);
     const os::sigpipe_guard no_sigpipe{context.fd};
     ::redisAppendFormattedCommand(&context, request.data(), request.size());
     ::redisBufferWrite(&context, nullptr);

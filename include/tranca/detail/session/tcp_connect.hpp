@@ -17,11 +17,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
-inline void set_blocking(redisContext& context, bool is_blocking) noexcept {
-    os::set_blocking(context.fd, is_blocking);
-    context.flags = is_blocking ? context.flags | REDIS_BLOCK : context.flags & ~REDIS_BLOCK;
-}
-
 /// Non-blocking connection attempts that run concurrently.
 class connect_attempts {
 public:
@@ -47,8 +42,9 @@ public:
                 last_failure_ = finished->failure.message();
                 continue;
             }
-            set_blocking(*context, true);
+            os::set_blocking(context->fd, true);
             os::disable_nagle(context->fd);  // Newer versions of hiredis do this only for a blocking connect.
+            context->flags |= REDIS_BLOCK;
             winner = address;
             return std::move(context);
         }

@@ -9,17 +9,18 @@
 #include <memory>
 #include <string>
 
-#include <tranca/detail/session/tcp_connect.hpp>
+#include <tranca/detail/session/round_trip.hpp>
 #include <tranca/options.hpp>
 
 #if defined(TRANCA_WITH_TLS) && TRANCA_WITH_TLS && HIREDIS_MAJOR >= 1
-#define TRANCA_HAS_HIREDIS_SSL
-#include <tranca/detail/protocol/openssl.hpp>
 #if __has_include(<hiredis_ssl.h>)
 #include <hiredis_ssl.h>
-#else
+#define TRANCA_HAS_HIREDIS_SSL
+#elif __has_include(<hiredis/hiredis_ssl.h>)
 #include <hiredis/hiredis_ssl.h>
+#define TRANCA_HAS_HIREDIS_SSL
 #endif
+#include <tranca/detail/protocol/openssl.hpp>
 #endif
 
 namespace tranca {
@@ -32,28 +33,31 @@ using tls_connector = std::function<void(redisContext&, bool is_addition, const 
 
 #ifdef TRANCA_HAS_HIREDIS_SSL
 
+/// Otherwise, hiredis would take an earlier error of this thread for a failure of the next request.
+inline void clear_tls_errors() noexcept { ::ERR_clear_error(); }
+
 /// Throws errc::tls_failed if one side has rejected the other. A connection that has merely broken is worth a retry.
 inline void throw_if_rejected(const SSL& session, const std::string& server) {
     if (ERR_GET_LIB(::ERR_peek_last_error()) == ERR_LIB_SSL) openssl::fail(server, openssl::handshake_error(session));
 }
 
-/// Performs the handshake, and returns the session, which then belongs to the context.
-inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, milliseconds timeout, const std::string& server) {
+/// Performs the handshake, and returns the session, which then belongs to the context. That stays non-blocking, because a
+/// blocking OpenSSL would ignore the deadline of a request, and a signal would fail a write.
+inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, milliseconds timeout,
+                      const std::string& server) {
     SSL& session = *owned;
     const auto deadline = deadline_after(timeout);
-    const os::sigpipe_guard no_sigpipe{context.fd};
-    set_blocking(context, false);
+    os::set_blocking(context.fd, false);
+    context.flags &= ~REDIS_BLOCK;
     const bool has_started = ::redisInitiateSSL(&context, &session) == REDIS_OK;
     if (has_started) static_cast<void>(owned.release());
 
     for (bool is_overdue = false; has_started;) {
         const int state = ::SSL_get_error(&session, ::SSL_connect(&session));
-        if (state == SSL_ERROR_NONE) {
-            set_blocking(context, true);
-            return session;
-        }
+        if (state == SSL_ERROR_NONE) return session;
         if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_WANT_WRITE) break;
-        if (is_overdue) openssl::fail(server, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
+        if (is_overdue)
+            openssl::fail(server, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
         const auto time_left = poll_timeout_until(deadline);
         is_overdue = time_left == milliseconds::zero();
         os::wait_until_ready(context.fd, state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, time_left);
@@ -66,16 +70,21 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
     const auto name = options.tls->server_name.empty() ? options.host : options.tls->server_name;
     std::shared_ptr<SSL_CTX> settings;
     return [=](redisContext& context, bool is_addition, const std::function<void()>& log_in) mutable {
+        const os::sigpipe_guard no_sigpipe{context.fd};
+        openssl::initialize(server);
         if (!is_addition) settings = openssl::make_context(*options.tls, server);
         auto new_session = openssl::make_session(*settings, name, server);
 #ifdef SSL_OP_IGNORE_UNEXPECTED_EOF  // Otherwise, OpenSSL 3 reports a closed connection as a failure of TLS.
         ::SSL_set_options(new_session.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
 #endif
-        const SSL& session = start_tls(context, std::move(new_session), options.connect_timeout, server);
+        SSL& session = start_tls(context, std::move(new_session), options.connect_timeout, server);
         try {
             log_in();
         } catch (const error&) {
-            throw_if_rejected(session, server);  // With TLS 1.3, a server rejects a client only after the handshake.
+            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write has failed.
+            char byte = 0;
+            ::SSL_peek(&session, &byte, 1);
+            throw_if_rejected(session, server);
             throw;
         }
     };
@@ -83,10 +92,13 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
 
 #else
 
+inline void clear_tls_errors() noexcept {}
+
 [[nodiscard]] inline tls_connector make_tls_connector(const connection_options&, const std::string& server) {
-    throw error(errc::tls_failed, server +
-                                      ": this build has no TLS; install hiredis 1.x with hiredis_ssl and OpenSSL, and run "
-                                      "CMake again or add -DTRANCA_WITH_TLS=1 -lhiredis_ssl -lssl -lcrypto");
+    throw error(errc::tls_failed,
+                server +
+                    ": this build has no TLS; install hiredis 1.x with hiredis_ssl and OpenSSL, and run "
+                    "CMake again or add -DTRANCA_WITH_TLS=1 -lhiredis_ssl -lssl -lcrypto");
 }
 
 #endif

@@ -121,10 +121,6 @@ inline short wait_until_ready(socket_handle socket, short events, poll_timeout t
     return wait_until_ready(socket, POLLIN, timeout) != 0;
 }
 
-[[nodiscard]] inline bool is_writable(socket_handle socket) noexcept {
-    return wait_until_ready(socket, POLLOUT, poll_timeout::zero()) == POLLOUT;
-}
-
 /// Returns whether the peer has closed or reset the connection. Unread data alone does not mean that, because it may be
 /// a TLS session ticket or a RESP3 push message.
 [[nodiscard]] inline bool is_closed_by_peer(socket_handle socket) noexcept {

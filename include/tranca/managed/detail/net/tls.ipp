@@ -58,6 +58,7 @@ private:
 
 openssl::session_ptr session_for(const endpoint& where) {
     static const auto* const cache = new per_process<context_cache>;  // Leaked, as threads may use it during exit.
+    openssl::initialize(where.printable());
     return cache->get().new_session(where);
 }
 
