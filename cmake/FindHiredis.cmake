@@ -72,17 +72,30 @@ _hiredis_target(_hiredis_own hiredis::hiredis hiredis)
 if(_hiredis_own)
   set(HIREDIS_LIBRARY ${_hiredis_own})
   _hiredis_include_dir(HIREDIS_INCLUDE_DIR ${_hiredis_own})
-  _hiredis_target(HIREDIS_SSL_LIBRARY hiredis::hiredis_ssl hiredis_ssl)
 else()
   find_library(HIREDIS_LIBRARY hiredis ${_hiredis_where} PATH_SUFFIXES ${_hiredis_lib_suffixes} DOC "hiredis")
-  # The hiredis_ssl in any other directory would belong to another version.
-  get_filename_component(_hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
-  find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${_hiredis_directory}" NO_DEFAULT_PATH DOC "hiredis_ssl")
 endif()
 # A target need not list its include directory if that is on the default search path.
 if(NOT HIREDIS_INCLUDE_DIR)
   find_path(HIREDIS_INCLUDE_DIR hiredis/hiredis.h ${_hiredis_where} PATH_SUFFIXES include
             DOC "Directory that contains hiredis/hiredis.h")
+endif()
+
+# hiredis_ssl is a target of the parent project, or a file beside hiredis. Any other would belong to another version.
+_hiredis_target(_hiredis_own_ssl hiredis::hiredis_ssl hiredis_ssl)
+set(_hiredis_file "${HIREDIS_LIBRARY}")
+if(_hiredis_own)
+  get_target_property(_hiredis_is_imported ${_hiredis_own} IMPORTED)
+  set(_hiredis_file "")
+  if(_hiredis_is_imported)
+    get_target_property(_hiredis_file ${_hiredis_own} LOCATION)
+  endif()
+endif()
+if(_hiredis_own_ssl)
+  set(HIREDIS_SSL_LIBRARY ${_hiredis_own_ssl})
+elseif(_hiredis_file)
+  get_filename_component(_hiredis_directory "${_hiredis_file}" DIRECTORY)
+  find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${_hiredis_directory}" NO_DEFAULT_PATH DOC "hiredis_ssl")
 endif()
 mark_as_advanced(HIREDIS_INCLUDE_DIR HIREDIS_LIBRARY HIREDIS_SSL_LIBRARY)
 
@@ -110,7 +123,7 @@ find_package_handle_standard_args(
   VERSION_VAR Hiredis_VERSION
   HANDLE_VERSION_RANGE HANDLE_COMPONENTS
   REASON_FAILURE_MESSAGE
-    "Debian, Ubuntu: install the package libhiredis-dev. macOS: brew install hiredis. Windows: vcpkg install hiredis. Elsewhere: set HIREDIS_ROOT to the prefix that holds include/hiredis/hiredis.h.")
+    "Debian, Ubuntu: install the package libhiredis-dev. macOS: brew install hiredis. Windows: vcpkg install hiredis. Elsewhere: set HIREDIS_ROOT to the prefix that holds include/hiredis/hiredis.h. The component ssl is the library hiredis_ssl of hiredis 1.x.")
 
 # The library is either a file or a target of the parent project.
 if(Hiredis_FOUND AND NOT TARGET Hiredis::hiredis)
@@ -125,12 +138,20 @@ if(Hiredis_FOUND AND NOT TARGET Hiredis::hiredis)
   set_property(TARGET Hiredis::hiredis PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${HIREDIS_INCLUDE_DIR}")
 endif()
 if(Hiredis_FOUND AND Hiredis_ssl_FOUND AND NOT TARGET Hiredis::ssl)
-  add_library(Hiredis::ssl INTERFACE IMPORTED)
-  set_property(TARGET Hiredis::ssl PROPERTY INTERFACE_LINK_LIBRARIES "${HIREDIS_SSL_LIBRARY}" Hiredis::hiredis)
+  if(_hiredis_own_ssl)
+    add_library(Hiredis::ssl INTERFACE IMPORTED)
+  else()
+    add_library(Hiredis::ssl UNKNOWN IMPORTED)
+    set_property(TARGET Hiredis::ssl PROPERTY IMPORTED_LOCATION "${HIREDIS_SSL_LIBRARY}")
+  endif()
+  set_property(TARGET Hiredis::ssl PROPERTY INTERFACE_LINK_LIBRARIES ${_hiredis_own_ssl} Hiredis::hiredis)
 endif()
 
 unset(_hiredis_directory)
+unset(_hiredis_file)
+unset(_hiredis_is_imported)
 unset(_hiredis_own)
+unset(_hiredis_own_ssl)
 unset(_hiredis_where)
 unset(_hiredis_lib_suffixes)
 unset(_hiredis_part)

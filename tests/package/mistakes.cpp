@@ -13,6 +13,8 @@ void work(const tranca::managed::client& redis, const tranca::managed::mutex& lo
 
 std::string take(const tranca::px_lock& lock) { return lock.acquire().owner_token(); }
 
+void adapt(const tranca::atomic_semaphore& permits) { const tranca::lockable adapter{permits}; }
+
 #if __has_include(<asio.hpp>)
 #include <tranca/managed/asio.hpp>
 
