@@ -33,8 +33,11 @@ class counting_semaphore;
 /// write_to_storage("stock");
 /// @endcode
 ///
-/// Threads may share an object of this class. They take turns locally before they contact Redis, so unlock() never
-/// releases the lease of another thread. Like std::mutex, the adapter is not reentrant and cannot be copied or moved.
+/// For fence(), commit() or renewal_options, use a renewing_guard instead.
+///
+/// Threads may share an object of this class. They take turns locally before they contact Redis, so a holder whose lease
+/// has ended never releases that of another thread. During an outage, they therefore also fail one after another, which
+/// only the timed functions bound. Like std::mutex, the adapter is not reentrant and cannot be copied or moved.
 ///
 /// Because leases are renewed, **nested guards in opposite orders deadlock forever**. One std::scoped_lock over all the
 /// adapters avoids that, but under contention it is many times slower than a multi_lock.
@@ -46,7 +49,8 @@ public:
     /// @throws error with errc::invalid_argument if a renewing_guard cannot use the lock's connection.
     template <class Lock, class = std::enable_if_t<std::is_base_of_v<acquirable, Lock>>>
     explicit lockable(Lock primitive) : lock_(std::make_unique<Lock>(std::move(primitive))) {
-        static_assert(!std::is_base_of_v<counting_semaphore, Lock>, "a semaphore has several holders, so use its guard");
+        static_assert(!std::is_base_of_v<counting_semaphore, Lock>,
+                      "a semaphore has several holders, so use its guard");
         detail::guard_renewer::require_thread_safe(lock_->store());
     }
 
@@ -84,7 +88,7 @@ public:
         return is_held;
     }
 
-    /// Releases the lock as the destructor of a guard does, so a failure or a lost lease is not reported.
+    /// Releases the lock, which the caller must hold, as the destructor of a guard does, so a failure or a lost lease is not reported.
     void unlock() noexcept {
         held_ = {};
         const std::lock_guard lock{mutex_};
@@ -98,7 +102,8 @@ public:
     void require() const {
         const std::lock_guard lock{mutex_};
         if (turn_ == std::this_thread::get_id() && held_) return;
-        throw lease_lost("this thread does not hold \"" + detail::printable(lock_->store().description()) + "\" or has lost it");
+        throw lease_lost("this thread does not hold \"" + detail::printable(lock_->store().description()) +
+                         "\" or has lost it");
     }
 
 private:

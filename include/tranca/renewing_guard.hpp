@@ -27,8 +27,10 @@ struct renewal_options {
     /// A function that interrupts the work, for example by closing a stream that is blocked in a read. It receives an
     /// error with errc::lease_lost.
     ///
-    /// The renewal thread calls it at most once, if the lease ends before the guard gives it up. A release waits for
-    /// that call, so the function must not touch its guard, or wait for a thread that does. Its exceptions are ignored.
+    /// The renewal thread calls it at most once, if the lease ends before the guard gives it up. That includes a commit()
+    /// whose outcome is unknown. A release waits for the call, so the function must not use its guard, or wait for a
+    /// thread that does. It may drop the last reference to the guard's owner, and its exceptions are ignored.
+    ///
     /// A request that hangs can delay the call until after another holder has started, whereas `if (held)` stays timely.
     std::function<void(const error&)> on_lost{};
 };

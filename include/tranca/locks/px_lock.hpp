@@ -14,7 +14,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the core lock to use in production, and
+/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the first stage that is fit for production, and
 /// it can share a key with any other client that follows the same pattern.
 ///
 /// @code

@@ -136,7 +136,7 @@ private:
     const int process_ = os::cached_process_id();
     const std::chrono::nanoseconds start_ = os::time_with_suspensions();
     const milliseconds max_hold_;
-    const std::function<void(const error&)> on_lost_;
+    std::function<void(const error&)> on_lost_;
     mutable published_lease lease_;
     std::atomic<bool> is_committing_{false};
     std::atomic<bool> is_given_up_;  // The application has ended the lease, so its end is no loss.

@@ -48,6 +48,8 @@ TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
         if (!was_valid) expire_guard();
         changed_.notify_one();
     }
+    const bool is_in_on_lost = thread_.get_id() == std::this_thread::get_id();
+    if (is_in_on_lost) thread_.detach();
     if (thread_.joinable()) thread_.join();
     return held_;
 }
@@ -72,11 +74,12 @@ TRANCA_INLINE void guard_renewer::renew_if_due() noexcept {
     }
 }
 
+// The call may destroy this object.
 TRANCA_INLINE void guard_renewer::report_loss() noexcept {
     try {
-        const auto* const cause =
-            is_past_max_hold() ? "has ended after max_hold" : "is gone or could not be renewed in time";
-        on_lost_(lease_lost{"the lease on \"" + printable(store_->description()) + "\" " + cause});
+        const auto on_lost = std::move(on_lost_);
+        const auto* const when = is_past_max_hold() ? " after max_hold" : "";
+        on_lost(lease_lost{"the lease on \"" + printable(store_->description()) + "\" has ended" + when});
     } catch (...) {
         // Nobody on this thread could handle it.
     }

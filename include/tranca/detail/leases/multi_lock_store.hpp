@@ -18,11 +18,12 @@ namespace detail {
     std::sort(names.begin(), names.end());
     names.erase(std::unique(names.begin(), names.end()), names.end());
     if (names.empty() || names.size() > max_names)
-        throw error(errc::invalid_argument, "a multi_lock needs from 1 to 100 names, not " + std::to_string(names.size()));
+        throw error(errc::invalid_argument,
+                    "a multi_lock needs from 1 to 100 names, not " + std::to_string(names.size()));
     return names;
 }
 
-/// The string keys of a multi_lock, which all hold the same owner token. The scripts read them with pcall, so that a key
+/// The string keys of a multi_lock, which all hold the same owner token. These scripts read them with pcall, so that a key
 /// of another type counts as someone else's and does not keep the others from being released.
 class multi_lock_store final : public holder_store {
 public:
