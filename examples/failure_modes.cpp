@@ -5,14 +5,18 @@
 // Client A is a child process that is really stopped or killed. Client B is this process. The program pauses its
 // server, so it always starts one of its own.
 
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <functional>
+#include <future>
 #include <iomanip>
 #include <iostream>
 #include <stdexcept>
@@ -122,26 +126,46 @@ std::string crash_after_first_command(tranca::managed::client& redis, const acqu
     return ttl == -1 ? "FAILS the key has no TTL" : "ok    the key has a TTL";
 }
 
-// A core lock has no fencing token, so all its holders look the same to the resource.
-std::uint64_t fencing_token(const guard&) { return 1; }
-std::uint64_t fencing_token(const tranca::managed::guard& held) { return held.fence().value(); }
+// A value outside Redis that both processes can write. It rejects a fencing token that is smaller than an earlier one.
+class storage {
+public:
+    storage() {
+        if (state_ == MAP_FAILED) throw std::runtime_error{"cannot map shared memory"};
+    }
 
-// Scenarios 3 and 7.
-std::string pause_before_writing(tranca::managed::client& redis, const auto& a, const auto& b) {
-    const auto write = [&](const auto& held, const char* value) {
-        return tranca::managed::fenced_write(redis, "ledger", fencing_token(held), value);
+    // Without a fencing token, all holders look the same.
+    bool write(const auto& held, char value) const {
+        const auto token = held.fence().value_or(0);
+        if (token < state_->token) return false;
+        *state_ = {token, value};
+        return true;
+    }
+
+    char value() const { return state_->value; }
+
+private:
+    struct state {
+        std::uint64_t token;
+        char value;
     };
+
+    state* state_ =
+        static_cast<state*>(::mmap(nullptr, sizeof(state), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+};
+
+// Scenarios 3 and 8.
+std::string pause_before_writing(tranca::managed::client& redis, const auto& a, const auto& b) {
+    const storage ledger;
     const auto work = [&] {
         const auto held = a.acquire();
         stop_here();
-        return write(held, "A");
+        return ledger.write(held, 'A');
     };
     const stopped_process process{redis, work};
     const auto held = b.acquire();
-    write(held, "B");
+    ledger.write(held, 'B');
     process.resume();
-    return redis.command("HGET", "ledger", "value").text() == "A" ? "FAILS A overwrites the value of B"
-                                                                  : "ok    the fencing token of A is rejected";
+    return ledger.value() == 'A' ? "FAILS A overwrites the value of B" : "ok    the fencing token of A is rejected";
 }
 
 // Scenario 3, for a value in the same Redis as the lock.
@@ -162,12 +186,55 @@ std::string pause_before_committing(tranca::managed::client& redis, const px_loc
                                                         : "ok    A gets lease_lost and writes nothing";
 }
 
+// Waits until both clients have arrived, or until `patience` has passed.
+void meet(std::atomic<int>& arrivals, std::chrono::milliseconds patience) {
+    const auto deadline = std::chrono::steady_clock::now() + patience;
+    ++arrivals;
+    while (arrivals < 2 && std::chrono::steady_clock::now() < deadline)
+        std::this_thread::sleep_for(1ms);
+}
+
+// Scenario 4. A and B are threads, and neither is paused. Between its read and its write, each of them gives the other up
+// to `patience` to read too.
+std::string transfer_both_ways(connection& redis, std::chrono::milliseconds patience, const auto& lock_both) {
+    redis.command("MSET", "alice", 100, "bob", 100);
+    std::atomic<int> readers{0};
+    const auto transfer = [&](const std::string& from, const std::string& to, int amount) {
+        auto guards = lock_both(from, to);
+        const auto balances = redis.command("MGET", from, to);
+        meet(readers, patience);
+        guards.back().commit({{"SET", from, std::stoi(balances[0].text()) - amount},
+                              {"SET", to, std::stoi(balances[1].text()) + amount}});
+    };
+    auto a = std::async(std::launch::async, transfer, "alice", "bob", 10);
+    transfer("bob", "alice", 30);
+    a.get();
+    return redis.command("GET", "alice").text() == "120" ? "ok    both transfers are applied"
+                                                         : "FAILS both commit, but one transfer is lost";
+}
+
+// The deadlock ends when the first lock of each client expires.
+std::string transfer_under_px_locks(connection& redis) {
+    std::atomic<int> holders{0};
+    return transfer_both_ways(redis, long_ttl, [&](const std::string& from, const std::string& to) {
+        auto first = px_lock{redis, from, {short_ttl}}.acquire();
+        meet(holders, long_ttl);
+        return std::array{std::move(first), px_lock{redis, to, {long_ttl}}.acquire()};
+    });
+}
+
+std::string transfer_under_multi_lock(connection& redis) {
+    return transfer_both_ways(redis, short_ttl, [&](const std::string& from, const std::string& to) {
+        return std::array{multi_lock{redis, {from, to}, {long_ttl}}.acquire()};
+    });
+}
+
 std::string count_holders(bool a, bool b) {
     if (!a && !b) throw std::runtime_error{"no client got the permit"};
     return a && b ? "FAILS 2 holders of 1 permit" : "ok    1 holder";
 }
 
-// Scenario 4. Both clocks stand still, so a busy machine cannot change their difference.
+// Scenario 5. Both clocks stand still, so a busy machine cannot change their difference.
 template <class Semaphore>
 std::string slow_clock(connection& redis) {
     const auto now = system_clock::now();
@@ -176,7 +243,7 @@ std::string slow_clock(connection& redis) {
     return count_holders(!!a, !!b);
 }
 
-// Scenario 5. `enter_a` stops the process in the middle of its acquire.
+// Scenario 6. `enter_a` stops the process in the middle of its acquire.
 std::string pause_while_entering(tranca::managed::client& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
     const auto held = b.try_acquire();
@@ -184,7 +251,7 @@ std::string pause_while_entering(tranca::managed::client& redis, const auto& ent
     return count_holders(a_got_in, !!held);
 }
 
-// Scenario 6.
+// Scenario 7.
 std::string crash_while_entering(tranca::managed::client& redis, const acquirable& permits) {
     crash_after_first_write(redis, permits);
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
@@ -216,14 +283,18 @@ int main() try {
     std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
     show("px_lock", pause_before_writing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
-    show("managed::mutex", pause_before_writing(redis, tranca::managed::mutex{redis, "demo", {.ttl = short_ttl}},
-                                                tranca::managed::mutex{redis, "demo", {.ttl = long_ttl}}));
+    show("fenced_lock",
+         pause_before_writing(redis, fenced_lock{core, "demo", {short_ttl}}, fenced_lock{core, "demo", {long_ttl}}));
 
-    std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
+    std::cout << "4. A and B lock two accounts in opposite order, and each makes a transfer.\n";
+    show("two px_locks", transfer_under_px_locks(core));
+    show("multi_lock", transfer_under_multi_lock(core));
+
+    std::cout << "5. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", slow_clock<clock_semaphore>(core));
     show("fair_semaphore", slow_clock<fair_semaphore>(core));
 
-    std::cout << "5. A and B race for the last permit. B overtakes A between two commands.\n";
+    std::cout << "6. A and B race for the last permit. B overtakes A between two commands.\n";
     const auto enter_fair = [&] {
         return fair_semaphore{core, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
@@ -236,11 +307,11 @@ int main() try {
     show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
     show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
-    std::cout << "6. A is killed while it acquires one of five permits. Then B tries.\n";
+    std::cout << "7. A is killed while it acquires one of five permits. Then B tries.\n";
     show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{core, "demo", 5, {long_ttl}, {long_ttl}}));
     show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{core, "demo", 5, {long_ttl}}));
 
-    std::cout << "7. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
+    std::cout << "8. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{core, "demo", 1, {ttl}}; };
     const auto numbered = [&](tranca::timespan ttl) {
         return tranca::managed::semaphore{redis, "demo", 1, {.ttl = ttl, .numbered = true}};

@@ -1,0 +1,45 @@
+// Lists the locks that never expire, and so stay taken if their holder has crashed ("Redis in Action", section 6.2.5).
+//
+//     locks_without_ttl [PORT]
+//
+// A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program only
+// reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
+
+#include <iostream>
+#include <set>
+#include <string>
+
+#include <tranca/tranca.hpp>
+
+namespace {
+
+// Unlike KEYS, SCAN does not block the server, but it may return a key more than once.
+std::set<std::string> find_locks(tranca::connection& redis) {
+    std::set<std::string> keys;
+    std::string cursor = "0";
+    do {
+        const auto page = redis.command("SCAN", cursor, "MATCH", "lock:*", "COUNT", 1'000, "TYPE", "string");
+        cursor = page[0].text();
+        for (const auto& key : page[1])
+            keys.insert(key.text());
+    } while (cursor != "0");
+    return keys;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
+    int count = 0;
+    for (const auto& key : find_locks(redis)) {
+        constexpr int no_ttl = -1;
+        const auto state = redis.transaction({{"PTTL", key}, {"GET", key}});
+        if (state[0].integer() != no_ttl) continue;
+        std::cout << key << " is held by " << state[1].text() << '\n';  // An owner token names its host and process.
+        ++count;
+    }
+    std::cout << count << (count == 1 ? " lock" : " locks") << " without a TTL\n";
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}

@@ -1,0 +1,58 @@
+// The marketplace of "Redis in Action", section 6.2.4, in which unrelated purchases do not wait for each other.
+//
+//     market_under_several_locks [PORT]
+//
+// Alice and Bob can each afford two items. Each of them tries to buy all six at once, with one thread per item.
+
+#include <future>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include <tranca/tranca.hpp>
+
+namespace {
+
+// The lock on the item keeps it from being sold twice, and the lock on the buyer keeps two purchases from spending the
+// same money. The seller needs none, because nothing depends on that balance.
+bool buy(tranca::connection& redis, const std::string& buyer, const std::string& item) {
+    auto held = tranca::multi_lock{redis, {"item:" + item, "user:" + buyer}}.acquire();
+    const auto found = redis.transaction({{"ZSCORE", "market", item}, {"HGET", "funds", buyer}});
+    if (found[0].is_nil()) return false;  // It has been sold.
+    const int price = std::stoi(found[0].text());
+    if (std::stoi(found[1].text()) < price) return false;
+
+    // If this thread has been paused beyond the TTL, commit() writes nothing and throws lease_lost.
+    held.commit({{"HINCRBY", "funds", buyer, -price},
+                 {"HINCRBY", "funds", "seller", price},
+                 {"SADD", "inventory:" + buyer, item},
+                 {"ZREM", "market", item}});
+    return true;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
+    const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
+    redis.command("HSET", "funds", "alice", 25, "bob", 25, "seller", 0);
+    for (const auto& item : items)
+        redis.command("ZADD", "market", 10, item);
+
+    std::vector<std::future<bool>> purchases;
+    for (const auto& item : items)
+        for (const char* const buyer : {"alice", "bob"})
+            purchases.push_back(std::async(std::launch::async, [&, buyer] { return buy(redis, buyer, item); }));
+    int sold = 0;
+    for (auto& purchase : purchases)
+        sold += purchase.get() ? 1 : 0;
+
+    const auto funds = redis.command("HMGET", "funds", "alice", "bob", "seller");
+    std::cout << sold << " items sold\n";
+    std::cout << "alice has " << funds[0].text() << "\nbob has " << funds[1].text() << '\n';
+    std::cout << "the seller has " << funds[2].text() << '\n';
+    redis.command("DEL", "market", "funds", "inventory:alice", "inventory:bob");
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}
