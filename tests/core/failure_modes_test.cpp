@@ -56,6 +56,41 @@ TEST_F(FailureMode, PxLockIsGrantedWhileAPausedHolderIsAboutToWrite) {
     EXPECT_TRUE(decided_to_write && next);
 }
 
+TEST_F(FailureMode, FencedLockLetsStorageRejectThatWrite) {
+    const fenced_lock lock{redis, "thing"};
+    const auto paused = lock.acquire();
+    let_expire(10s);
+    const auto next = lock.try_acquire();
+    EXPECT_TRUE(paused && next);
+    EXPECT_LT(paused.fence().value(), next.fence().value());
+}
+
+// Each client has its first lock and waits for the other's. Once those expire, both commit through their second one.
+TEST_F(FailureMode, TwoLocksInOppositeOrderLoseAnUpdate) {
+    const fenced_lock a{redis, "a"}, b{redis, "b"};
+    const auto first_of_one = a.acquire(), first_of_other = b.acquire();
+    EXPECT_TRUE(b.try_acquire().empty() && a.try_acquire().empty());
+    let_expire(10s);
+    auto second_of_one = b.acquire(), second_of_other = a.acquire();
+    const auto count = redis.command("INCRBY", "count", 0).integer();  // Both read before either writes.
+    second_of_one.commit({{"SET", "count", count + 1}});
+    second_of_other.commit({{"SET", "count", count + 1}});
+    EXPECT_EQ(raw.get("count"), "1");
+
+    const auto one = multi_lock{redis, {"a", "b"}}.acquire();
+    EXPECT_TRUE(multi_lock(redis, {"b", "a"}).try_acquire().empty());
+}
+
+// One of the two single locks is held at any time, although each is released again and again.
+TEST_F(FailureMode, MultiLockIsStarvedByOverlappingSingleLocks) {
+    const multi_lock both{redis, {"a", "b"}};
+    guard single;
+    for (const auto* const name : {"a", "b", "a", "b"}) {
+        single = px_lock{redis, name}.acquire();
+        EXPECT_TRUE(both.try_acquire().empty());
+    }
+}
+
 TEST_F(FailureMode, ClockSemaphoreGivesAHeldPermitToASlowClock) {
     const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
         raw.flush();

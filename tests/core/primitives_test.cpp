@@ -1,7 +1,6 @@
 // The behavior that all primitives share.
-#include <fstream>
-
 #include "core/core_fixture.hpp"
+#include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -16,6 +15,7 @@ protected:
     [[nodiscard]] static Lock make_on(connection& through, const lock_options& options = {},
                                       const std::string& name = "thing") {
         if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
+        else if constexpr (is_multi_lock) return {through, {name, name + " too"}, options};
         else if constexpr (is_lock) return {through, name, options};
         else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
     }
@@ -23,18 +23,22 @@ protected:
     /// Matches the command whose reply tells the next attempt that it has succeeded.
     [[nodiscard]] static command_match grant() {
         if (is_atomic_semaphore) return matching_regex("ZCOUNT");
+        if (is_multi_lock || std::is_same_v<Lock, fenced_lock>) return matching_regex("'NX'");
         return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, clock_semaphore> ? 1 : 2, "EXEC");
     }
 
-    [[nodiscard]] bool is_free() { return raw.exists(lock.main_key()) + raw.exists("thing:owner") == 0; }
+    [[nodiscard]] bool is_free() {
+        return raw.exists(lock.main_key()) + raw.exists("thing:owner") + raw.exists("lock:thing too") == 0;
+    }
 
-    static constexpr bool is_lock = std::is_constructible_v<Lock, connection&, std::string>;
+    static constexpr bool is_lock = !std::is_base_of_v<counting_semaphore, Lock>;
+    static constexpr bool is_multi_lock = std::is_same_v<Lock, multi_lock>;
     static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, atomic_semaphore>;
     const Lock lock = make_on(proxied), rival = make_on(redis);
-    const std::string quoted_key = '"' + lock.main_key() + '"';
+    const std::string quoted_key = '"' + lock.main_key() + (is_multi_lock ? ", lock:thing too" : "") + '"';
 };
-using all_primitives = ::testing::Types<naive_lock, timeout_lock, px_lock, clock_semaphore, fair_semaphore,
-                                        guarded_semaphore, atomic_semaphore>;
+using all_primitives = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
+                                        fair_semaphore, guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(Primitive, all_primitives);
 
 TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
@@ -133,7 +137,7 @@ TYPED_TEST(Primitive, StopsWaitingOnRequest) {
 
 TYPED_TEST(Primitive, NeverReleasesOrExtendsTheLockOfItsSuccessor) {
     auto stale = this->lock.acquire();
-    this->raw.del(this->lock.main_key());
+    this->raw.checked_command({"DEL", this->lock.main_key(), "lock:thing too"});
     auto next = this->rival.acquire();
     EXPECT_FALSE(stale.extend());
     EXPECT_FALSE(stale);
@@ -274,7 +278,7 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
     for (const std::string bytes :
          {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
         const auto is_release = [](const seen_command& seen) {
-            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT")(seen);
+            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT|'NX'")(seen);
         };
         const fake_server fake{
             [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};
@@ -285,8 +289,8 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
 
 template <class Lock>
 class Lease : public Primitive<Lock> {};
-using with_ttl =
-    ::testing::Types<timeout_lock, px_lock, clock_semaphore, fair_semaphore, guarded_semaphore, atomic_semaphore>;
+using with_ttl = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore, fair_semaphore,
+                                  guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(Lease, with_ttl);
 
 TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
@@ -372,6 +376,33 @@ TYPED_TEST(Lease, RejectsBadDurations) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
 }
 
+using Permissions = core_fixture;
+
+TEST_F(Permissions, InTheGuideSufficeForEachLock) {
+    const auto check = [&]<class Lock>(std::in_place_type_t<Lock>, const std::string& row, const auto& names) {
+        SCOPED_TRACE(row);
+        auto rules = documented_commands(row);
+        rules.emplace_back("~lock:*");
+        const acl_user user{server, "app", rules};
+        connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
+        auto held = Lock{limited, names}.acquire();
+        EXPECT_TRUE(held.extend());
+        EXPECT_EQ(held.release(), release_result::released);
+    };
+    check(std::in_place_type<px_lock>, "px_lock", "thing");
+    check(std::in_place_type<fenced_lock>, "fenced_lock", "thing");
+    check(std::in_place_type<multi_lock>, "multi_lock", std::vector<std::string>{"a", "b"});
+}
+
+// The release of a multi_lock gets by without GET, so it says nothing about that of a px_lock.
+TEST_F(Permissions, AreCheckedForAPxLockAfterAMultiLock) {
+    const acl_user user{server, "app", {"~*", "+@all", "-get"}};
+    connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return multi_lock{limited, {"a", "b"}}.acquire(); }));
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return px_lock{limited, "a"}.acquire(); }));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
 using Guard = Primitive<px_lock>;
 
 TEST_F(Guard, MovesItsLockAndReleasesTheOneItReplaces) {
@@ -442,35 +473,6 @@ TEST_F(Guard, StaysWithTheParentAfterFork) {
     EXPECT_EQ(proxy.connections_seen(), 2U);
     EXPECT_EQ(held.release(), release_result::released);
 }
-
-#ifdef TRANCA_EXAMPLES
-using Examples = core_fixture;
-
-TEST_F(Examples, WaitForTheLockAndReleaseIt) {
-    for (const std::string name : {"/first_lock", "/borrowed_context"}) {
-        auto held = px_lock{redis, "invoices"}.acquire();
-        auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
-        EXPECT_EQ(example.wait(50ms), std::nullopt);
-        held.release();
-        EXPECT_EQ(example.wait(generous_timeout), exited(0));
-        EXPECT_THAT(raw.keys(), IsEmpty());
-    }
-}
-
-TEST_F(Examples, LimitEachAccountToFiveCalls) {
-    const temporary_directory directory;
-    const auto log = directory.path() / "output";
-    auto example =
-        process::start({TRANCA_EXAMPLES "/calls_per_account", std::to_string(server.port())}, {.output = log});
-    EXPECT_EQ(example.wait(generous_timeout), exited(0));
-    std::ifstream output{log};
-    std::map<std::string, int> lines;
-    for (std::string line; std::getline(output, line);)
-        ++lines[line];
-    EXPECT_EQ(lines, (decltype(lines){{"alice: 200 OK", 5}, {"alice: 429 Too Many Requests", 1}, {"bob: 200 OK", 2}}));
-    EXPECT_THAT(raw.keys(), IsEmpty());
-}
-#endif
 
 }  // namespace
 }  // namespace tranca::testing

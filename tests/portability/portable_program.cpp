@@ -214,6 +214,8 @@ void core_locks() {
     check(fair_semaphore{redis, "5", 1});
     check(guarded_semaphore{redis, "6", 1});
     check(atomic_semaphore{redis, "7", 1});
+    check(fenced_lock{redis, "8"});
+    check(multi_lock{redis, {"9", "10"}});
 }
 
 // After the next two scenarios, the script checks that the process exited cleanly and released the lock.

@@ -20,6 +20,8 @@ using primitive_list = std::vector<std::shared_ptr<acquirable>>;
 
 [[nodiscard]] primitive_list all_primitives(connection& redis, const std::string& tag) {
     auto all = single_key_primitives(redis, tag);
+    all.push_back(std::make_shared<fenced_lock>(redis, tag + "fenced"));
+    all.push_back(std::make_shared<multi_lock>(redis, std::vector{tag + "first", tag + "second"}));
     all.push_back(std::make_shared<fair_semaphore>(redis, tag + "fair", 1));
     all.push_back(std::make_shared<guarded_semaphore>(redis, tag + "guarded", 1));
     return all;
@@ -139,6 +141,19 @@ TEST_F(Cluster, RoutesEachCommandToItsNode) {
 
 TEST_F(Cluster, ExplainsAMissingHashTag) {
     EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return fair_semaphore(adapted, "a", 1).acquire(); }));
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return multi_lock(adapted, {"a", "b"}).acquire(); }));
+}
+
+TEST_F(Cluster, IssuesFencingTokensWithoutAHashTag) {
+    const fenced_lock lock{adapted, "plain"};
+    const auto first = lock.acquire().fence().value();
+    EXPECT_GT(lock.acquire().fence().value(), first);
+}
+
+TEST_F(Cluster, CommitsUnderAMultiLock) {
+    auto held = multi_lock{adapted, {name + "a", name + "b"}}.acquire();
+    EXPECT_EQ(held.commit({{"INCR", name + "a"}, {"INCR", name + "a"}, {"DECR", name + "b"}})[1].integer(), 2);
+    EXPECT_EQ(adapted.command("EXISTS", "lock:" + name + "a", "lock:" + name + "b").integer(), 0);
 }
 
 TEST_F(Cluster, KeepsSingleKeyPrimitivesAvailableDuringAMigration) {

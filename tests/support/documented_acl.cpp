@@ -27,4 +27,14 @@ std::vector<std::string> documented_rules(const std::vector<std::string>& additi
     return rules;
 }
 
+std::vector<std::string> documented_commands(const std::string& primitive) {
+    std::ifstream page{TRANCA_ACL_PAGE};
+    std::string row;
+    while (!row.starts_with("| `" + primitive + '`'))
+        if (!std::getline(page, row)) throw std::runtime_error{"docs/acl.md has no row for " + primitive};
+    const auto begin = row.find("`+") + 1;
+    std::istringstream words{row.substr(begin, row.rfind('`') - begin)};
+    return {std::istream_iterator<std::string>{words}, {}};
+}
+
 }  // namespace tranca::testing

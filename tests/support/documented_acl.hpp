@@ -11,6 +11,9 @@ namespace tranca::testing {
 /// backticks between that line and the next heading.
 [[nodiscard]] std::vector<std::string> documented_rules(const std::vector<std::string>& additions = {});
 
+/// Returns the commands that the page's table lists for a primitive of the core, such as "+eval".
+[[nodiscard]] std::vector<std::string> documented_commands(const std::string& primitive);
+
 /// Creates a temporary ACL user that has exactly the documented_rules().
 [[nodiscard]] inline acl_user documented_user(redis_server& server, const std::vector<std::string>& additions = {}) {
     return user_with(server, documented_rules(additions));

@@ -7,20 +7,23 @@ namespace {
 
 enum class event { restart, idle_timeout, silent_drop, failover, lost_reply, short_stall, long_stall };
 enum class call { acquire, wait, extend, release, commit };
+enum class subject { lock, fenced, multi, permit };
 
 struct scenario {
     connection_kind kind;
     event fault;
     call operation;
-    bool is_semaphore;
+    subject primitive;
 };
 
 void PrintTo(const scenario& each, std::ostream* out) {
     constexpr std::array events{"restart",    "idle_timeout", "silent_drop", "failover",
                                 "lost_reply", "short_stall",  "long_stall"};
     constexpr std::array calls{"acquire", "wait", "extend", "release", "commit"};
+    constexpr std::array subjects{"lock", "fenced", "multi", "permit"};
     *out << each.kind.name << '_' << events.at(static_cast<std::size_t>(each.fault)) << '_'
-         << calls.at(static_cast<std::size_t>(each.operation)) << (each.is_semaphore ? "_permit" : "_lock");
+         << calls.at(static_cast<std::size_t>(each.operation)) << '_'
+         << subjects.at(static_cast<std::size_t>(each.primitive));
 }
 
 std::vector<scenario> scenarios() {
@@ -29,8 +32,9 @@ std::vector<scenario> scenarios() {
         for (const auto fault : {event::restart, event::idle_timeout, event::silent_drop, event::failover,
                                  event::lost_reply, event::short_stall, event::long_stall}) {
             for (const auto operation : {call::acquire, call::wait, call::extend, call::release, call::commit}) {
-                all.push_back({kind, fault, operation, false});
-                if (operation != call::commit) all.push_back({kind, fault, operation, true});
+                for (const auto lock : {subject::lock, subject::fenced, subject::multi})
+                    all.push_back({kind, fault, operation, lock});
+                if (operation != call::commit) all.push_back({kind, fault, operation, subject::permit});
             }
         }
     }
@@ -96,7 +100,7 @@ protected:
         inject_fault();
         std::this_thread::sleep_for(300ms);
         end_fault();
-        inspect(*master, {"DEL", primitive.main_key()});
+        inspect(*master, {"DEL", primitive.main_key(), second_key});
         bool is_granted = false;
         const auto failure = thrown_by([&] { is_granted = waiter.get(); });
         EXPECT_TRUE(failure || is_granted);
@@ -131,8 +135,8 @@ protected:
     // The old master becomes a replica of the new one, and answers its connections with READONLY.
     void fail_over() {
         master = &promoted.emplace(redis_server_options{fast_replication(), contract_password});
-        inspect({"MIGRATE", "127.0.0.1", std::to_string(master->port()), primitive.main_key(), contract_database,
-                 "10000", "COPY", "AUTH", contract_password});
+        inspect({"MIGRATE", "127.0.0.1", std::to_string(master->port()), "", contract_database, "10000", "COPY", "AUTH",
+                 contract_password, "KEYS", primitive.main_key(), second_key});
         proxy.redirect(master->tcp());
         server.checked_command({"CONFIG", "SET", "masterauth", contract_password});
         server.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(master->port())});
@@ -169,7 +173,11 @@ protected:
     // Two requests, and redis-plus-plus also reconnects in between.
     const milliseconds longest_call = (kind.name == "redis_plus_plus"sv ? 3 : 2) * timeout + timeout / 2;
     const atomic_semaphore permits{redis, "thing", 1, {1min}};
-    const acquirable& primitive = GetParam().is_semaphore ? static_cast<const acquirable&>(permits) : lock;
+    const fenced_lock fenced{redis, "thing", {1min}};
+    const multi_lock multi{redis, {"thing", "thing too"}, {1min}};
+    const std::string second_key = "lock:thing too";
+    const std::array<const acquirable*, 4> subjects{&lock, &fenced, &multi, &permits};
+    const acquirable& primitive = *subjects.at(static_cast<std::size_t>(GetParam().primitive));
     std::optional<redis_server> promoted;
     redis_server* master = &server;
     unique_context replacement;
@@ -183,7 +191,7 @@ TEST_P(Recovery, LeavesNoLockBehind) {
     EXPECT_EQ(has_succeeded, is_expected_to_succeed(GetParam()));
     end_fault();
     complete_another_lock_operation();
-    EXPECT_EQ(inspect(*master, {"EXISTS", primitive.main_key()}), 0);
+    EXPECT_EQ(inspect(*master, {"EXISTS", primitive.main_key(), second_key}), 0);
 
     const auto updates = inspect(*master, {"INCRBY", "updates", "0"}).integer;
     const bool has_committed = has_succeeded && GetParam().operation == call::commit;

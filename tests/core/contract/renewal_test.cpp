@@ -13,6 +13,18 @@ protected:
 
     [[nodiscard]] static command_match renewal() { return matching_regex("PEXPIRE"); }
 
+    /// Returns options whose on_lost records its calls.
+    [[nodiscard]] renewal_options reporting(milliseconds max_hold = 0ms) {
+        const auto record = [this](const error& loss) {
+            EXPECT_EQ(loss.reason(), errc::lease_lost);
+            last_loss = loss.what();
+            ++losses;
+        };
+        return {max_hold, record};
+    }
+
+    std::string last_loss;
+    std::atomic<int> losses{0};
     const px_lock job{redis, "job", {ttl}};
     const std::shared_ptr<connection> other = connect_directly();
     const px_lock rival{*other, "job"};
@@ -63,6 +75,128 @@ TEST_P(Renewing, NoticesADeletedKeyAtItsNextRenewal) {
     inspect({"DEL", job.main_key()});
     EXPECT_TRUE(eventually(ttl / 2, [&] { return !held; }));
     EXPECT_FALSE(is_locked(job));
+}
+
+TEST_P(Renewing, ReportsADeletedKeyOnce) {
+    renewing_guard held{job.acquire(), reporting()};
+    inspect({"DEL", job.main_key()});
+    EXPECT_TRUE(eventually(ttl / 2, [&] { return losses > 0; }));
+    EXPECT_FALSE(held.extend());
+    std::this_thread::sleep_for(2 * ttl);
+    held = {};
+    EXPECT_EQ(losses, 1);
+    EXPECT_THAT(last_loss, HasSubstr("lock:job"));
+}
+
+TEST_P(Renewing, ReportsAnOutageOnceWhenTheLeaseEnds) {
+    renewing_guard held{job.acquire(), reporting()};
+    const auto lease_end = held.safe_until();
+    server.sigkill();
+    proxy.refuse_connections();
+    ASSERT_TRUE(eventually(2 * ttl, [&] { return losses > 0; }));
+    EXPECT_GE(clock::now(), lease_end);
+    EXPECT_LT(clock::now(), lease_end + ttl / 10) << "the key has not expired yet";
+    held = {};
+    EXPECT_EQ(losses, 1);
+}
+
+TEST_P(Renewing, ReportsALossThatTheApplicationHasFound) {
+    renewing_guard held{job.acquire(), reporting()};
+    inspect({"DEL", job.main_key()});
+    EXPECT_THROW(held.commit({{"INCR", "done"}}), lease_lost);
+    held.release();
+    EXPECT_EQ(losses, 1);
+}
+
+TEST_P(Renewing, ReportsALossBeforeItsReleaseReturnsAlthoughARenewalHangs) {
+    renewing_guard held{px_lock{redis, "job", {10s, 9s}}.acquire(), reporting()};
+    proxy.delay_replies(900ms, renewal());
+    ASSERT_TRUE(eventually(2s, [&] { return !held; }));
+    held.release();
+    EXPECT_EQ(losses, 1);
+}
+
+TEST_P(Renewing, StopsAfterMaxHoldEvenIfTheJobKeepsWriting) {
+    const stopwatch since_start;
+    renewing_guard held{job.acquire(), reporting(2 * ttl)};
+    const auto is_lost = [&] { return thrown_by([&] { return held.transaction({{"INCR", "steps"}}); }).has_value(); };
+    ASSERT_TRUE(eventually(4 * ttl, is_lost));
+    EXPECT_GT(since_start.elapsed(), 2 * ttl);
+    EXPECT_LT(since_start.elapsed(), 3 * ttl);
+    EXPECT_TRUE(rival.try_acquire_for(ttl));
+    held = {};
+    EXPECT_EQ(losses, 1);
+    EXPECT_THAT(last_loss, HasSubstr("max_hold"));
+}
+
+TEST_P(Renewing, IsExtendedOnRequestAfterMaxHold) {
+    renewing_guard held{job.acquire(), reporting(1ms)};
+    EXPECT_TRUE(throughout(2 * ttl, [&] { return held.extend(); }));
+    EXPECT_EQ(losses, 0);
+    EXPECT_TRUE(eventually(ttl, [&] { return losses == 1; }));
+}
+
+TEST_P(Renewing, ReportsNoLossOfALockThatItHasGivenUp) {
+    const std::vector<std::function<void(renewing_guard&)>> ways{[](auto& held) { held.release(); },
+                                                                 [](auto& held) {
+                                                                     held.commit({{"INCR", "done"}});
+                                                                 },
+                                                                 [](auto& held) { held.abandon(); },
+                                                                 [](auto& held) { static_cast<void>(held.detach()); },
+                                                                 [](auto& held) { held = {}; }};
+    for (const auto& give_up : ways) {
+        renewing_guard held{job.acquire(), reporting()};
+        give_up(held);
+        std::this_thread::sleep_for(ttl);
+    }
+    EXPECT_EQ(losses, 0);
+}
+
+TEST_P(Renewing, WaitsInItsReleaseForOnLostAndIgnoresItsException) {
+    std::atomic<bool> has_begun{false}, has_ended{false};
+    const auto slow_and_throwing = [&](const error&) {
+        has_begun = true;
+        std::this_thread::sleep_for(300ms);
+        has_ended = true;
+        throw 42;
+    };
+    renewing_guard held{job.acquire(), {0s, slow_and_throwing}};
+    inspect({"DEL", job.main_key()});
+    ASSERT_TRUE(eventually(ttl, [&] { return has_begun.load(); }));
+    EXPECT_EQ(held.release(), release_result::expired);
+    EXPECT_TRUE(has_ended);
+}
+
+// This happens if on_lost closes a session, and is then left with the last reference to it.
+TEST_P(Renewing, MayBeDestroyedByItsOnLost) {
+    std::promise<std::unique_ptr<renewing_guard>> last_reference;
+    std::promise<void> destroyed;
+    const auto destroy = [&](const error&) {
+        last_reference.get_future().get().reset();
+        destroyed.set_value_at_thread_exit();
+    };
+    last_reference.set_value(std::make_unique<renewing_guard>(job.acquire(), renewal_options{1ms, destroy}));
+    destroyed.get_future().get();
+    EXPECT_FALSE(is_locked(job));
+}
+
+TEST_P(Renewing, RejectsOptionsThatItCannotHonor) {
+    auto held = job.acquire();
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "max_hold", [&] { return renewing_guard{std::move(held), {-1s}}; }));
+    EXPECT_TRUE(held);
+    auto forever = naive_lock{redis, "naive"}.acquire();
+    for (const auto& options : {renewal_options{1s}, reporting()})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "TTL", [&] {
+            return renewing_guard{std::move(forever), options};
+        }));
+    EXPECT_TRUE(forever);
+}
+
+TEST_P(Renewing, KeepsALockableForAStandardGuard) {
+    lockable adapter{job};
+    const std::lock_guard held{adapter};
+    EXPECT_TRUE(rival.try_acquire_for(2 * ttl).empty());
+    EXPECT_NO_THROW(adapter.require());
 }
 
 TEST_P(Renewing, ReleasesAfterARenewalThatIsInProgress) {

@@ -22,6 +22,8 @@ TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
     check(naive_lock{redis, "naive"});
     check(timeout_lock{redis, "timeout"});
     check(px_lock{redis, "px"});
+    check(fenced_lock{redis, "fenced"});
+    check(multi_lock{redis, {"first", "second"}});
     check(clock_semaphore{redis, "clock", 1});
     check(fair_semaphore{redis, "fair", 1});
     check(guarded_semaphore{redis, "guarded", 1});
@@ -29,19 +31,26 @@ TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
 }
 
 TEST_P(Requests, TakeOneCommandToAcquireAndOneToRelease) {
-    lock.acquire().release();
-    proxy.forget_commands();
-    lock.acquire().release();
-    EXPECT_EQ(proxy.commands().size() - proxy.commands("ECHO|AUTH|SELECT"), 2U);
+    const auto commands_for = [&](const acquirable& primitive) {
+        primitive.acquire().release();
+        proxy.forget_commands();
+        primitive.acquire().release();
+        return proxy.commands().size() - proxy.commands("ECHO|AUTH|SELECT");
+    };
+    EXPECT_EQ(commands_for(lock), 2U);
+    EXPECT_EQ(commands_for(fenced_lock{redis, "fenced"}), 2U);
+    EXPECT_EQ(commands_for(multi_lock{redis, {"a", "b", "c"}}), 2U);
 }
 
 TEST_P(Requests, LoseNoUpdateAmongThreads) {
     const auto shared = connect_directly();
-    const px_lock counter{*shared, "counter"};
+    const px_lock plain{*shared, "counter"};
+    const fenced_lock fenced{*shared, "counter"};
+    const multi_lock multi{*shared, {"counter", "another"}};
     shared->command({"SET", "count", 0});
     run_on_threads(24, [&] {
-        for (int round = 0; round < 3; ++round) {
-            auto held = counter.acquire();
+        for (const auto* const counter : std::array<const acquirable*, 3>{&plain, &fenced, &multi}) {
+            auto held = counter->acquire();
             held.commit({{"SET", "count", std::stoi(shared->command({"GET", "count"}).text()) + 1}});
         }
     });

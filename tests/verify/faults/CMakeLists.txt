@@ -39,6 +39,7 @@ tranca_add_check(fault_injection tranca_faults --keep "${PROJECT_BINARY_DIR}/fau
 set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
 
 tranca_add_tests(marketplace_test marketplace_test.cpp)
+tranca_add_tests(transfers_test transfers_test.cpp CORE 20)
 tranca_add_tests(orphans_test orphans_test.cpp SHARDS 2)
 
 # The availability scenarios interpose getaddrinfo(), which ThreadSanitizer also intercepts.

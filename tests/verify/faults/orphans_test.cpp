@@ -33,7 +33,7 @@ protected:
     }
 
     [[nodiscard]] std::vector<std::string> no_orphans_after_recovery() {
-        auto violations = server.raw().keys("*job*");
+        auto violations = server.raw().keys("*job?");
         const auto applied = server.checked_command({"INCRBY", "commits", "0"}).integer;
         if (applied < acknowledged_ || applied > acknowledged_ + in_doubt_) violations.push_back("commits");
         return violations;
@@ -49,11 +49,19 @@ private:
         }
     }
 
+    [[nodiscard]] tranca::guard try_lock(const std::string& name, std::mt19937_64& random) {
+        switch (random() % 3) {
+        case 0: return tranca::px_lock{redis, name, {1h}}.try_acquire_for(50ms);
+        case 1: return tranca::fenced_lock{redis, name, {1h}}.try_acquire_for(50ms);
+        default: return tranca::multi_lock{redis, {name, "job9"}, {1h}}.try_acquire_for(50ms);
+        }
+    }
+
     void run_job(std::mt19937_64& random, bool abandons) {
         const auto name = "job" + std::to_string(random() % 4);
         const bool is_permit = random() % 2 == 0;
-        auto held = is_permit ? tranca::atomic_semaphore{redis, name, 2, {1h}}.try_acquire_for(50ms)
-                              : tranca::px_lock{redis, name, {1h}}.try_acquire_for(50ms);
+        auto held =
+            is_permit ? tranca::atomic_semaphore{redis, name, 2, {1h}}.try_acquire_for(50ms) : try_lock(name, random);
         if (!held) return;
         std::this_thread::sleep_for(milliseconds{random() % 40});
         if (abandons) return held.abandon();

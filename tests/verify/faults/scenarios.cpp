@@ -293,6 +293,12 @@ std::vector<scenario> make_scenarios() {
     add(make_faulty("quorum", "clients", client_faults, for_clients));
     add(make_faulty("quorum", "links", connection_faults, for_servers));
     add(make_faulty("px", "clients", {"kill_client"}, for_clients));
+    for (const std::string kind : {"fenced", "multi_lock"}) {
+        add(make_faulty(kind, "clients", {"kill_client"}, for_clients));
+        add(make_faulty(kind, "links", connection_faults, for_servers));
+        add(make_faulty(kind, "states", server_faults, for_servers));
+    }
+    add(make_faulty("fenced", "pauses", {"stop_client"}, for_clients));
     add(make_faulty("atomic_semaphore", "clients", {"kill_client"}, for_clients));
     // The semaphore from Redis in Action sets no TTL on its keys.
     auto& guarded = add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients));
@@ -305,7 +311,7 @@ std::vector<scenario> make_scenarios() {
     }
 
     const names exclusion{"mutual_exclusion", "truthful_results"};
-    for (const std::string kind : {"mutex", "shared", "multi"})
+    for (const std::string kind : {"mutex", "shared", "multi", "fenced"})
         add(make_data_loss(kind, "flush", "flush_all", exclusion));
     add(make_data_loss("numbered", "flush", "flush_all", {"permit_limit", "truthful_results"}));
     add(make_data_loss("mutex", "evict", "evict_all", exclusion));

@@ -110,7 +110,7 @@ release_result worker::release_async(guard& held) {
 }
 
 void worker::write_grant(const any_guard& held) {
-    fence_ = held.managed_guard.fence(turn_->names.front()).value_or(0);
+    fence_ = held.fence(turn_->names.front());
     if (has_bug(injected_bug::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
     permits_.assign(held.managed_guard.permit_numbers().begin(), held.managed_guard.permit_numbers().end());
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
@@ -122,7 +122,7 @@ void worker::write_grant(const any_guard& held) {
                  .wall = std::chrono::duration_cast<microseconds>(wall).count(),
                  .promised_until = promised_end_of(held)};
     for (const auto& name : turn_->names) {
-        grant.fence = name == turn_->names.front() ? fence_ : held.managed_guard.fence(name).value_or(0);
+        grant.fence = name == turn_->names.front() ? fence_ : held.fence(name);
         write_for(name, grant);
     }
 }

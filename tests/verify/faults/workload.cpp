@@ -93,10 +93,12 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         if (random() % 3 == 0) return {{name}, lock, 0, lock};
         return {{name}, lock.shared(), 0, lock, true};
     }
-    if (kind == "multi") {  // one or two of three names, in random order
+    if (kind == "multi" || kind == "multi_lock") {  // one or two of three names, in random order
         std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
         std::ranges::shuffle(names, random);
         names.resize(1 + random() % 2);
+        if (kind == "multi_lock")
+            return {names, share(tranca::multi_lock{connection_of_this_thread(), names, {settings_.ttl}})};
         if (names.size() == 1) return {names, mutex{redis(), names.front(), {LEASE_FIELDS(lease)}}};
         return {names, multi_mutex{redis(), std::span<const std::string>{names}, {LEASE_FIELDS(lease)}}};
     }
@@ -108,6 +110,8 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
                 std::span<const client>{clients_}, name, {LEASE_FIELDS(lease), .time_limit = settings_.time_limit}}};
     if (kind == "px")
         return {{name}, share(tranca::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
+    if (kind == "fenced")
+        return {{name}, share(tranca::fenced_lock{connection_of_this_thread(), name, {settings_.ttl}})};
     if (kind == "atomic_semaphore") {
         const tranca::atomic_semaphore calls{connection_of_this_thread(), name, settings_.limit, {settings_.ttl}};
         return {{name}, share(calls), 1};

@@ -5,7 +5,7 @@
 //
 // The kinds of lock are mutex, fair (a FIFO mutex), semaphore, numbered (a semaphore with numbered permits), shared,
 // multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The core adds
-// px, guarded_semaphore, atomic_semaphore and, for the controls, naive and clock_semaphore.
+// px, fenced, multi_lock, guarded_semaphore, atomic_semaphore and, for the controls, naive and clock_semaphore.
 //
 // With pace::steady the lease options are random, and each thread always uses the same kind.
 #pragma once

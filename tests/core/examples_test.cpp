@@ -1,0 +1,68 @@
+// The examples of the core, each of which runs as a process against the test's server.
+#include "core/core_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+#ifdef TRANCA_EXAMPLES
+class Examples : public core_fixture {
+protected:
+    /// Runs an example to its end, and returns the lines that it has printed.
+    [[nodiscard]] std::vector<std::string> output_of(const std::string& name) {
+        const temporary_directory directory;
+        const auto log = directory.path() / "output";
+        auto example = process::start({TRANCA_EXAMPLES "/" + name, std::to_string(server.port())}, {.output = log});
+        EXPECT_EQ(example.wait(1min), exited(0));
+        std::ifstream output{log};
+        std::vector<std::string> lines;
+        for (std::string line; std::getline(output, line);)
+            lines.push_back(line);
+        return lines;
+    }
+};
+
+TEST_F(Examples, WaitForTheLockAndReleaseIt) {
+    for (const std::string name : {"/first_lock", "/borrowed_context"}) {
+        auto held = px_lock{redis, "invoices"}.acquire();
+        auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
+        EXPECT_EQ(example.wait(50ms), std::nullopt);
+        held.release();
+        EXPECT_EQ(example.wait(generous_timeout), exited(0));
+        EXPECT_THAT(raw.keys(), IsEmpty());
+    }
+}
+
+TEST_F(Examples, SellEachItemOnceAndOverdrawNobody) {
+    for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
+        EXPECT_THAT(output_of(name), ElementsAre("4 items sold", "alice has 5", "bob has 5", "the seller has 40"));
+        EXPECT_THAT(raw.keys(), IsEmpty());
+    }
+}
+
+TEST_F(Examples, LimitEachAccountToFiveCalls) {
+    std::map<std::string, int> lines;
+    for (const auto& line : output_of("calls_per_account"))
+        ++lines[line];
+    EXPECT_EQ(lines, (decltype(lines){{"alice: 200 OK", 5}, {"alice: 429 Too Many Requests", 1}, {"bob: 200 OK", 2}}));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(Examples, CloseAStreamThatLosesItsPermit) {
+    EXPECT_THAT(output_of("stream_with_permit"),
+                ElementsAre("a second stream is refused after two TTLs", "the permit is deleted",
+                            HasSubstr("closing the stream: the lease on"), "the stream has ended"));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(Examples, FindOnlyTheLocksWithoutATtl) {
+    EXPECT_THAT(output_of("locks_without_ttl"), ElementsAre("0 locks without a TTL"));
+    naive_lock{redis, "stuck"}.acquire().abandon();
+    const auto healthy = fenced_lock{redis, "healthy", {1h}}.acquire();
+    raw.checked_command({"EVAL", "for i = 1, 5000 do redis.call('SET', 'data:' .. i, 1) end", "0"});
+    EXPECT_THAT(output_of("locks_without_ttl"),
+                ElementsAre(HasSubstr("lock:stuck is held by"), "1 lock without a TTL"));
+}
+#endif
+
+}  // namespace
+}  // namespace tranca::testing
