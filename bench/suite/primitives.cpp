@@ -35,6 +35,52 @@ private:
     }
 };
 
+class fenced_baseline final : public set_nx_lock {
+public:
+    using set_nx_lock::set_nx_lock;
+
+private:
+    bool try_acquire() override {
+        return !redis_.call({"EVALSHA", script_, "2", key_, fences_, token_, ttl_}).is_nil();
+    }
+
+    std::string fences_ = key_ + ":fences";
+    std::string script_ = redis_.load(
+        "if redis.call('GET', KEYS[1]) then return nil end "
+        "local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', '*', 'f', '1') "
+        "if redis.call('PTTL', KEYS[2]) < 30000 then redis.call('PEXPIRE', KEYS[2], '30000') end "
+        "redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) return id");
+};
+
+// Locks two names. It runs uncontended, so it need not wait.
+class multi_baseline final : public lock {
+public:
+    multi_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : redis_(redis), first_(name + ":a"), second_(name + ":b"), ttl_(std::to_string(settings.lease.count())) {}
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.call({"EVALSHA", acquire_script_, "2", first_, second_, token_, ttl_});
+    }
+
+    bool release() override {
+        return redis_.call({"EVALSHA", release_script_, "2", first_, second_, token_}).integer() == 2;
+    }
+
+private:
+    raw_connection& redis_;
+    std::string first_;
+    std::string second_;
+    std::string ttl_;
+    std::string token_;
+    std::string acquire_script_ = redis_.load(
+        "for _, key in ipairs(KEYS) do if redis.call('GET', key) then return 0 end end "
+        "for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1], 'NX', 'PX', ARGV[2]) end return 1");
+    std::string release_script_ = redis_.load(
+        "local count = 0 for _, key in ipairs(KEYS) do "
+        "if redis.call('GET', key) == ARGV[1] then count = count + redis.call('DEL', key) end end return count");
+};
+
 // Base class of the baselines for the book's semaphores. They run uncontended, so they need not handle a full
 // semaphore.
 class semaphore_baseline : public lock {
@@ -161,6 +207,8 @@ private:
 template <class Primitive>
 Primitive make_primitive(connection& redis, const std::string& name, const client_settings& settings) {
     if constexpr (std::is_same_v<Primitive, naive_lock>) return {redis, name};
+    else if constexpr (std::is_same_v<Primitive, multi_lock>)
+        return {redis, {name + ":a", name + ":b"}, {.ttl = settings.lease}};
     else if constexpr (std::is_constructible_v<Primitive, connection&, std::string>)
         return {redis, name, {.ttl = settings.lease}};
     else return {redis, name, settings.limit, {.ttl = settings.lease}};
@@ -180,7 +228,9 @@ bool add_stage(const std::string& title) {
 
 const bool stages =
     add_stage<naive_lock, naive_baseline>("naive_lock") && add_stage<timeout_lock, timeout_baseline>("timeout_lock") &&
-    add_stage<px_lock, set_nx_lock>("px_lock") && add_stage<clock_semaphore, clock_baseline>("clock_semaphore") &&
+    add_stage<px_lock, set_nx_lock>("px_lock") && add_stage<fenced_lock, fenced_baseline>("fenced_lock") &&
+    add_stage<multi_lock, multi_baseline>("multi_lock") &&
+    add_stage<clock_semaphore, clock_baseline>("clock_semaphore") &&
     add_stage<fair_semaphore, fair_baseline>("fair_semaphore") &&
     add_stage<guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
     add_stage<atomic_semaphore, atomic_baseline>("atomic_semaphore");
