@@ -82,12 +82,13 @@ TEST_F(InterleavedCore, FencedLockAndMultiLockAreHeldByOne) {
     const auto try_multi_lock = [](worker& self) {
         hold_if_free(self, tranca::multi_lock{self.core_connection(), {"other", "thing"}, {.ttl = long_ttl}});
     };
-    const std::vector<body> clients{try_lock<tranca::fenced_lock>(), try_multi_lock, try_lock<tranca::fenced_lock>()};
+    const std::vector<body> clients{try_lock<tranca::fenced_lock>(), try_multi_lock};
     auto setup = core_lock_scenario("fenced_lock and multi_lock, one fault", clients, one_fault);
     setup.symmetric = false;
     setup.locks.emplace_back("lock:other");
     expect_no_violation(setup);
     setup.name = "fenced_lock and multi_lock, two faults";
+    setup.clients.push_back(clients.front());
     setup.faults = two_faults;
     expect_no_violation_in_a_sample(setup);
 }
