@@ -68,7 +68,7 @@ class WholeSuite(unittest.TestCase):
 
     def test_core_primitives_send_as_many_commands_as_their_baselines(self):
         stages = [workload for workload in self.results if workload.startswith("core") and workload != "core_shared_connection"]
-        self.assertEqual(len(stages), 7)
+        self.assertEqual(len(stages), 9)
         for stage in stages:
             for counter in "socket_reads", "commands":
                 self.assertEqual(self.results[stage]["tranca"][counter], self.results[stage][BASELINE][counter], stage)
