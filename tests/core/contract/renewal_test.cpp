@@ -170,13 +170,14 @@ TEST_P(Renewing, WaitsInItsReleaseForOnLostAndIgnoresItsException) {
 // This happens if on_lost closes a session, and is then left with the last reference to it.
 TEST_P(Renewing, MayBeDestroyedByItsOnLost) {
     std::promise<std::unique_ptr<renewing_guard>> last_reference;
-    std::promise<void> destroyed;
+    std::atomic<bool> is_destroyed{false};
     const auto destroy = [&](const error&) {
         last_reference.get_future().get().reset();
-        destroyed.set_value_at_thread_exit();
+        is_destroyed = true;
     };
+    const auto threads = thread_count();
     last_reference.set_value(std::make_unique<renewing_guard>(job.acquire(), renewal_options{1ms, destroy}));
-    destroyed.get_future().get();
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return is_destroyed && thread_count() <= threads; }));
     EXPECT_FALSE(is_locked(job));
 }
 
