@@ -4,6 +4,7 @@
 
 #include <tranca/detail/leases/random_token.hpp>
 #include <tranca/detail/protocol/lease_margin.hpp>
+#include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
