@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// A thin wrapper around blocking hiredis contexts.
+/// The connection to Redis, which is a pool of hiredis contexts with timeouts and recovery from brief faults.
 
 #include <functional>
 #include <memory>
@@ -84,10 +84,7 @@ public:
     /// Closes the contexts that it owns.
     ~connection();
 
-    /// Connections cannot be copied or moved, because locks and guards refer to them.
-    connection(const connection&) = delete;
-
-    /// Connections cannot be copied or moved, because locks and guards refer to them.
+    connection(const connection&) = delete;  // Locks and guards refer to this object.
     connection& operator=(const connection&) = delete;
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call

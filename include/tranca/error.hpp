@@ -37,10 +37,7 @@ inline namespace TRANCA_ABI {
 [[nodiscard]] bool operator==(const std::error_code& code, error_kind kind) noexcept;
 
 #ifndef __cpp_impl_three_way_comparison  // C++20 derives these from the above.
-/// Negates the corresponding equality test.
 [[nodiscard]] inline bool operator!=(const std::error_code& code, errc reason) noexcept { return !(code == reason); }
-
-/// Negates the corresponding equality test.
 [[nodiscard]] inline bool operator!=(const std::error_code& code, error_kind kind) noexcept { return !(code == kind); }
 #endif
 

@@ -38,7 +38,6 @@ class guarded_transaction;
 /// nothing.
 class [[nodiscard]] guard {
 public:
-    /// Creates an empty guard.
     guard() noexcept = default;
 
     /// Takes over the lock of `other`, which becomes empty.

@@ -55,7 +55,6 @@ struct renewal_options {
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {
 public:
-    /// Creates an empty guard.
     renewing_guard() noexcept = default;
 
     /// Takes over a lock, and starts the thread.

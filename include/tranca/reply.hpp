@@ -62,7 +62,6 @@ public:
     /// Returns an iterator to the first element of an array. Nil counts as an empty array, and any other reply throws.
     [[nodiscard]] iterator begin() const;
 
-    /// Returns the iterator after the last element.
     [[nodiscard]] iterator end() const noexcept;
 
     /// Returns the underlying hiredis object.

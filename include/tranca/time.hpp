@@ -20,7 +20,6 @@ using std::chrono::milliseconds;
 /// The type of durations in options and parameters. It behaves like std::chrono::milliseconds, but gives a readable
 /// compile error for a number without a unit.
 struct timespan : milliseconds {
-    /// Creates a duration of zero.
     constexpr timespan() noexcept : milliseconds(0) {}
 
     /// Converts from a duration in milliseconds or a coarser unit. A value such as `hours::max()` saturates.

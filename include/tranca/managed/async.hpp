@@ -54,7 +54,6 @@ using executor = std::function<void(std::function<void()>)>;
 class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard
     : private tranca::managed::guard {
 public:
-    /// Creates an empty guard.
     guard() noexcept = default;
 
     /// Takes over the lock of a blocking guard, without contacting Redis.
@@ -66,10 +65,7 @@ public:
     /// Releases the current lock in the background, and takes over that of `other`.
     guard& operator=(guard&& other) noexcept;
 
-    /// Guards cannot be copied.
     guard(const guard&) = delete;
-
-    /// Guards cannot be copied.
     guard& operator=(const guard&) = delete;
 
     /// Calls release().
@@ -180,10 +176,7 @@ public:
     /// Discards the pending completions, which releases their locks.
     ~event_queue();
 
-    /// Queues cannot be copied or moved.
     event_queue(const event_queue&) = delete;
-
-    /// Queues cannot be copied or moved.
     event_queue& operator=(const event_queue&) = delete;
 
     /// Returns a file descriptor that is readable while completions are pending. Do not read from it or close it.

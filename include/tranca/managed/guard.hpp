@@ -52,7 +52,6 @@ struct scope_end;
 /// The const member functions never contact Redis.
 class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard {
 public:
-    /// Creates an empty guard.
     guard() noexcept = default;
 
     /// Takes over the lock of `other`, which becomes empty.
@@ -61,10 +60,7 @@ public:
     /// Releases the current lock, and takes over that of `other`.
     guard& operator=(guard&& other) noexcept;
 
-    /// Guards cannot be copied.
     guard(const guard&) = delete;
-
-    /// Guards cannot be copied.
     guard& operator=(const guard&) = delete;
 
     /// Releases the lock if necessary, in at most one round trip and within endpoint::command_timeout. A failure is

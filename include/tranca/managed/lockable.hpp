@@ -52,10 +52,7 @@ public:
     /// Wraps a shared_mutex for both exclusive and shared locking, without contacting Redis.
     explicit lockable(const shared_mutex& primitive);
 
-    /// Like std::mutex, this class cannot be copied or moved.
     lockable(const lockable&) = delete;
-
-    /// Like std::mutex, this class cannot be copied or moved.
     lockable& operator=(const lockable&) = delete;
 
     /// Waits without a deadline until the lock is acquired.

@@ -85,10 +85,7 @@ public:
     /// Kills the server and removes its directory, unless this object was inherited through fork().
     ~temporary_redis();
 
-    /// Servers cannot be copied or moved.
     temporary_redis(const temporary_redis&) = delete;
-
-    /// Servers cannot be copied or moved.
     temporary_redis& operator=(const temporary_redis&) = delete;
 
     /// Returns the URL to pass to a client.
