@@ -70,8 +70,11 @@ class WholeSuite(unittest.TestCase):
         stages = [workload for workload in self.results if workload.startswith("core") and workload != "core_shared_connection"]
         self.assertEqual(len(stages), 9)
         for stage in stages:
-            for counter in "socket_reads", "commands":
-                self.assertEqual(self.results[stage]["tranca"][counter], self.results[stage][BASELINE][counter], stage)
+            ours, baseline = self.results[stage]["tranca"], self.results[stage][BASELINE]
+            self.assertEqual(ours["socket_reads"], baseline["socket_reads"], stage)
+            # Both scripts skip the PEXPIRE of the stream unless a millisecond has passed since the last one.
+            conditional_commands = 1 if stage == "core_fenced_lock" else 0
+            self.assertAlmostEqual(ours["commands"], baseline["commands"], delta=conditional_commands, msg=stage)
 
     def test_threads_of_the_baseline_do_not_share_a_connection(self):
         self.assertEqual(self.results["core_shared_connection"][BASELINE]["connections"], 16)
