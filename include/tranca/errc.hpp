@@ -90,10 +90,8 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& s
 }  // namespace TRANCA_ABI
 }  // namespace tranca
 
-/// Makes tranca::errc implicitly convertible to std::error_code.
 template <>
 struct std::is_error_code_enum<tranca::errc> : std::true_type {};
 
-/// Makes tranca::error_kind implicitly convertible to std::error_condition.
 template <>
 struct std::is_error_condition_enum<tranca::error_kind> : std::true_type {};

@@ -99,7 +99,6 @@ public:
 
 namespace detail {
 
-/// Returns the same error with another effect.
 [[nodiscard]] error with_effect(const error& failure, effect outcome);
 
 }  // namespace detail

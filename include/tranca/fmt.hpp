@@ -42,7 +42,6 @@ struct fmt::formatter<tranca::error> : formatter<std::string_view> {
     }
 };
 
-/// Formats a lease_lost as any other error.
 template <>
 struct fmt::formatter<tranca::lease_lost> : formatter<tranca::error> {};
 

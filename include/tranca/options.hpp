@@ -89,7 +89,6 @@ struct helper_lock_options {
     std::string prefix = "lock:";        ///< Precedes the name in the lock's key. All clients must use the same one.
 };
 
-/// Configures an atomic_semaphore.
 struct atomic_semaphore_options {
     timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
     std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.

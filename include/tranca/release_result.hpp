@@ -13,7 +13,6 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// The outcome of releasing a guard.
 enum class release_result {
     released,  ///< The lock was still held and is now free, unless other guards of a recursive_mutex remain.
     expired,   ///< The lease had ended before the release.

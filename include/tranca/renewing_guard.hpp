@@ -18,7 +18,6 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Configures a renewing_guard.
 struct renewal_options {
     /// The time from the guard's creation after which nothing renews the lease automatically, so that a hung job loses
     /// its lock at most one TTL later. extend() still works. Zero means no limit.

@@ -27,7 +27,6 @@ namespace detail {
 class client_state;
 }
 
-/// The credentials with which a connection authenticates.
 struct credentials {
     /// The ACL user, or empty to use the one in the endpoint.
     std::string user{};

@@ -28,7 +28,6 @@ struct term {
     friend bool operator==(const term&, const term&) = default;
 };
 
-/// Configures an elector.
 struct elector_options {
     timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
     std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.

@@ -42,7 +42,6 @@ namespace tranca::inline TRANCA_ABI::managed {
 ///
 /// An endpoint is a plain value that performs no I/O, so an unknown host is detected only by the first command.
 struct TRANCA_API endpoint {
-    /// The type of connection to a server.
     enum class transport {
         tcp,          ///< Unencrypted TCP.
         tls,          ///< TLS over TCP.
@@ -61,7 +60,6 @@ struct TRANCA_API endpoint {
         std::string host{};      ///< A host name or an IP address. Write IPv6 addresses without brackets.
         std::uint16_t port = 0;  ///< The TCP port, which is required. It is usually 6379, or 26379 for a sentinel.
 
-        /// Orders addresses by host and then by port.
         friend auto operator<=>(const address&, const address&) = default;
     };
 

@@ -51,7 +51,6 @@ struct event {
         server_unavailable = 6,
         /// An acquire has started. It is followed by `acquired`, `busy`, `failed` or `in_doubt`.
         asked = 7,
-        /// The lock was acquired.
         acquired = 8,
         /// The lock stayed busy until the deadline, or the wait was canceled.
         busy = 9,
@@ -122,7 +121,6 @@ public:
     ///     backslash or a newline.
     explicit counters(std::vector<std::string> groups = {});
 
-    /// Records an event.
     void operator()(const event& reported) const noexcept;
 
     /// Returns the number of events of this type in all groups.

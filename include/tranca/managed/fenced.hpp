@@ -16,7 +16,6 @@ namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
 
-/// The result of fenced_read().
 struct fenced_value {
     bool refused = false;                ///< True if a newer fencing token was seen, so the lock has been lost.
     std::optional<std::string> value{};  ///< The value, or empty if there is none or the read was rejected.

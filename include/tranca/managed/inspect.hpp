@@ -31,7 +31,6 @@ namespace detail {
 inline constexpr const char* atomic_semaphore_prefix = "atomic-semaphore:";
 }  // namespace detail
 
-/// The mode in which a lock is held.
 enum class lock_mode {
     shared,     ///< The holder is a reader of a shared_mutex.
     exclusive,  ///< The holder is a writer of a shared_mutex, or holds any other primitive.

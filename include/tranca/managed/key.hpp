@@ -42,7 +42,6 @@ public:
     /// Formats the key for messages, with unprintable bytes escaped and a length of at most 100 characters.
     [[nodiscard]] std::string printable() const;
 
-    /// Compares two keys byte by byte.
     friend bool operator==(const key&, const key&) = default;
 
 private:

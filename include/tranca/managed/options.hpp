@@ -121,7 +121,6 @@ struct mutex_options {
     std::string label{};
 };
 
-/// Configures a semaphore.
 struct semaphore_options {
     timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
     std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.
@@ -179,7 +178,6 @@ struct multi_options {
     std::string label{};
 };
 
-/// Configures a quorum_mutex.
 struct quorum_options {
     timespan ttl{milliseconds{10'000}};     ///< The TTL. This and the next three fields are as in mutex_options.
     std::optional<timespan> margin{};       ///< The safety margin before the end of the TTL.

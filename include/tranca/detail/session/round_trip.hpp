@@ -24,7 +24,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
-/// The ways of writing to a context.
 enum class write_path {
     hiredis,  ///< Works for any context, but SIGPIPE has to be blocked, which takes two system calls on Linux.
     socket,   ///< Bypasses hiredis, and with it TLS. Only owned_context can know that a context does not use that.

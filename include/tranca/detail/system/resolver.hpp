@@ -68,7 +68,6 @@ struct numeric_address {
     return {host.data(), static_cast<std::uint16_t>(std::stoi(port.data()))};
 }
 
-/// The result of DNS resolution.
 struct lookup_result {
     std::vector<socket_address> addresses;
     std::string reason;       ///< Why there are no addresses.

@@ -1,7 +1,5 @@
 #pragma once
 
-// Helpers for splitting and parsing strings.
-
 #include <algorithm>
 #include <charconv>
 #include <optional>

@@ -28,7 +28,6 @@ struct send_again {
     bool is_ticket_refresh = false;     ///< The waiter is queued, and only renews its ticket or polls.
 };
 
-/// The lock has been acquired.
 struct granted : grant {
     clock::time_point lease_start{};       ///< The server keeps the lock for at least one TTL from this time.
     bool has_missed_notification = false;  ///< The grant was found by polling instead of by notification.

@@ -15,7 +15,6 @@ namespace tranca::inline TRANCA_ABI::managed::detail {
 /// the reply. Any number of threads may read it concurrently.
 class reply_view {
 public:
-    /// The reply types of the Redis protocol.
     enum class kind {
         nil,      ///< No value, as for a missing key.
         integer,  ///< A signed 64-bit integer.
@@ -25,7 +24,6 @@ public:
         array,    ///< A sequence of replies.
     };
 
-    /// Returns the type of the reply.
     [[nodiscard]] kind type() const noexcept;
 
     /// Returns whether the reply is nil, as for a missing key.
@@ -34,7 +32,6 @@ public:
     /// Returns whether the reply is an error, whose message is text().
     [[nodiscard]] bool is_error() const noexcept { return type() == kind::error; }
 
-    /// Returns whether the reply is the status "OK".
     [[nodiscard]] bool is_ok() const noexcept;
 
     /// Returns the value of an integer reply.

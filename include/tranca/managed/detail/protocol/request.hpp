@@ -23,7 +23,6 @@ concept request_argument = (std::convertible_to<const T&, std::string_view> && !
 /// One or more encoded Redis commands, whose arguments are binary-safe. This class is not thread-safe.
 class request {
 public:
-    /// Creates a request without any commands.
     request() = default;
 
     /// Creates a request with one command, from its name followed by its arguments.
