@@ -7,7 +7,7 @@
 #include <tranca/detail/util/require_cxx17.hpp>
 
 /// The major version, which changes when compatibility is broken.
-#define TRANCA_VERSION_MAJOR 3
+#define TRANCA_VERSION_MAJOR 4
 /// The minor version, which changes when features are added.
 #define TRANCA_VERSION_MINOR 0
 /// The patch version, which changes for bug fixes.

@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
-find_package(tranca 3.0 REQUIRED COMPONENTS managed)
+find_package(tranca 4.0 REQUIRED COMPONENTS managed)
 
 add_executable(consumer main.cpp sloppy.cpp)
 target_link_libraries(consumer PRIVATE tranca::managed)
