@@ -6,9 +6,6 @@
 namespace tranca::bench {
 namespace {
 
-const bool hand_over = add_with_peers("hand_over", {.kind = pattern::hand_overs, .operations = 100},
-                                      {raw_hiredis<wake_list_lock>(), tranca_mutex()}, {tranca_px_lock()});
-
 // One client has a thread waiting for each of 1,000 locks.
 const bool many_locks =
     add_with_peers("hand_over_1000_locks", {.kind = pattern::hand_overs, .names = 1000, .operations = 1000},

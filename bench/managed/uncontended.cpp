@@ -4,6 +4,7 @@
 #include <tranca/managed/shared_mutex.hpp>
 
 #include "managed/with_managed.hpp"
+#include "suite/lock_workloads.hpp"
 #include "support/suite.hpp"
 
 namespace tranca::bench {
@@ -66,12 +67,11 @@ acquirable make_reader(const client& redis, const std::string& name, const clien
     return shared_mutex{redis, name, {.ttl = settings.lease}}.shared();
 }
 
-// These locks have the same baseline, so they share one workload. core_px_lock already measures px_lock.
+// These locks share the baseline of the mutex, and therefore its workload.
 const bool uncontended_mutex =
-    add_with_peers("uncontended_mutex", {},
-                   {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off),
-                    library{"tranca_nested", make_nesting_client}, with_tranca("tranca_writer", make_writer),
-                    with_tranca("tranca_reader", make_reader)});
+    add("uncontended_mutex", lock_workloads().at("uncontended_mutex"),
+        {tranca_mutex(fencing::off), library{"tranca_nested", make_nesting_client},
+         with_tranca("tranca_writer", make_writer), with_tranca("tranca_reader", make_reader)});
 
 const bool other_primitives =
     add("uncontended_semaphore", {.limit = 5}, {raw_hiredis<script_semaphore>(), tranca_semaphore()}) &&

@@ -4,7 +4,6 @@ import json
 import math
 import random
 import statistics
-from pathlib import Path
 
 BASELINE = "raw_hiredis"
 MAX_SPREAD = 0.15  # A result with a wider interval is marked as unreliable.
@@ -59,11 +58,6 @@ def load(path):
     return document["context"], results, failures
 
 
-def report_path(results_path):
-    """Returns the file beside the results that holds their complete report."""
-    return Path(results_path).with_name(Path(results_path).stem + "-report.txt")
-
-
 def duration(microseconds):
     return f"{microseconds / 1000:,.2f} ms" if microseconds >= 1000 else f"{microseconds:.{int(microseconds < 100)}f} us"
 
@@ -73,30 +67,23 @@ def per_second(microseconds):
     return f"{float(f'{1e6 / microseconds:.3g}'):,.0f}" if microseconds > 0 else "n/a"
 
 
-def speed(libraries, library, metric):
-    """Returns a library's speedup over the baseline. The metric must be a duration.
-
-    The result is NaN if the server does not report the metric, or if a library has saved work by losing locks."""
-    subject, baseline = libraries[library], libraries[BASELINE]
-    if subject[metric] == 0 or subject.get("lost_leases") or baseline.get("lost_leases"):
-        return math.nan
-    return baseline[metric] / subject[metric]
+def relative_throughput(subject, baseline):
+    return baseline["real_time"] / subject["real_time"]
 
 
-def spread(libraries, library, metric):
-    """Returns the relative half-width of the 90% bootstrap confidence interval of speed()."""
-    if library == BASELINE or math.isnan(speed(libraries, library, metric)):
+def ratio_spread(subject, baseline, metric):
+    """Returns the relative half-width of the 90% bootstrap confidence interval of the ratio of two results."""
+    if not (subject[metric] and baseline[metric]):
         return 0
 
-    def resampled_speed(generator):
-        baseline, subject = (resampled_mean(libraries[name], metric, generator) for name in (BASELINE, library))
-        return baseline / (subject or math.inf)
+    def resampled_ratio(generator):
+        return resampled_mean(baseline, metric, generator) / (resampled_mean(subject, metric, generator) or math.inf)
 
-    return half_width(resampled_speed) / (speed(libraries, library, metric) or math.inf)
+    return half_width(resampled_ratio) * subject[metric] / baseline[metric]
 
 
-def own_spread(metrics, metric):
-    """Returns the same measure as spread() for a figure that is not compared with a baseline."""
+def spread(metrics, metric):
+    """Returns the same measure as ratio_spread() for one result."""
     return half_width(lambda generator: resampled_mean(metrics, metric, generator)) / (metrics[metric] or math.inf)
 
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The baselines against which speedups are computed, which are minimal but correct locks written in raw hiredis.
+// The baselines of the benchmarks, which are minimal but correct locks written in raw hiredis.
 //
 // Each thread has one blocking connection, and each acquire uses a new owner token. There is no renewal, fencing token,
 // timeout or reconnection. A baseline that only one benchmark needs is defined in that benchmark's file.

@@ -140,10 +140,8 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
     return true;
 }
 
-bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries,
-                    const std::vector<library>& only_with_peers) {
+bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
     add(name, spec, libraries);
-    if (!peers().empty()) add(name, spec, only_with_peers);
     const bool has_many_waits = spec.kind == pattern::hand_overs && spec.names > 1;
     for (auto& subject : peers()) {
         auto* const registered =

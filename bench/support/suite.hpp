@@ -24,10 +24,8 @@ namespace tranca::bench {
 /// Registers NAME/LIBRARY for each library. Returns true, so that it can initialize a variable.
 bool add(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
-/// Calls add(), and also registers NAME/PEER for each peer. The libraries in `only_with_peers` are left out if there are
-/// no peers to compare them with. The workload must use a mutex on a single server.
-bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries,
-                    const std::vector<library>& only_with_peers = {});
+/// Calls add(), and also registers NAME/PEER for each peer. The workload must use a mutex on a single server.
+bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
 /// Registers a benchmark with its own measurement loop. Each run receives a unique prefix for its keys.
 benchmark::internal::Benchmark* add_function(const std::string& name,

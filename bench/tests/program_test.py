@@ -42,11 +42,10 @@ def temporary_directory(add_cleanup):
 
 
 def summarize(add_cleanup, document):
-    """Returns the summary of these results, and the complete report in the file that its last line names."""
+    """Returns the report of these results."""
     path = temporary_directory(add_cleanup) / "results.json"
     path.write_text(json.dumps(document))
-    summary = subprocess.check_output([REPORT / "summary", path], text=True)
-    return summary, Path(summary.splitlines()[-1].removeprefix("Complete report: ")).read_text()
+    return subprocess.check_output([REPORT / "summary", path], text=True)
 
 
 class WholeSuite(unittest.TestCase):
@@ -96,65 +95,35 @@ class WholeSuite(unittest.TestCase):
     def test_permits_are_held_for_5_ms(self):
         self.assertGreater(self.results["contended_semaphore_5ms"]["tranca"]["real_time"], 1000)
 
-    def test_report_shows_absolute_figures_next_to_the_speedup(self):
+    def test_report_divides_the_throughput_of_tranca_by_that_of_the_baseline(self):
         document = json.loads(self.path.read_text())
         for run in document["benchmarks"]:
-            micros = 100.0 if BASELINE in run["run_name"] else 50.0
-            run.update(real_time=micros, p50_us=micros, p99_us=100 * micros, mean_us=micros, steal_cores=0.0)
-            run.update(server_cpu_us=1.0, bytes_per_waiter=3e3, two_waiters_p50_us=40.0, cancel_us=9.0)
-        _, report = summarize(self.addCleanup, document)
-        for label in "px_lock", "px_locks, 1 ms RTT", "1 thread, mutex", "512 threads, separate locks", "unfenced", "holding another":
-            self.assertRegex(report, label + r" +20,000 +10,000 +2.00x")
-        self.assertRegex(report, r"1 waiter each +50.0 us +100 us +2.00x +5.00 ms +10.00 ms +2.00x")
-        self.assertRegex(report, r"16 clients, 1 ms RTT +20,000 +20,000 +10,000\n")
-        self.assertRegex(report, r"1,000 on a shared_mutex +2.0% +3.0 kB +50.0 us +1.25x +9.0 us")
-        self.assertLessEqual(max(map(len, report.splitlines())), 100)
+            run.update(real_time=100.0 if BASELINE in run["run_name"] else 125.0, steal_cores=0.0)
+        self.assertRegex(summarize(self.addCleanup, document), r"px_lock +8,000 +10,000 +0.80")
+
+    def test_px_lock_runs_the_workloads_that_the_chart_shows(self):
+        for workload in "uncontended_mutex", "separate_locks_512", "contended_mutex", "rtt_1ms_read_modify_write_16":
+            self.assertIn("tranca_px_lock", self.results[workload])
 
     def test_report_marks_disturbed_lines(self):
         document = json.loads(self.path.read_text())
         for run in document["benchmarks"]:
             run["steal_cores"] = 0.5
-        _, report = summarize(self.addCleanup, document)
-        self.assertIn("1/1 WATCH *", report)
-        self.assertIn("1 thread, mutex *", report)
+        report = summarize(self.addCleanup, document)
+        for label in "atomic_semaphore", "1/1 WATCH", "8 threads, separate locks":
+            self.assertIn(label + " *", report)
 
     def test_report_marks_wide_intervals_without_cpu_steal(self):
         document = json.loads(self.path.read_text())
-        noisy = "uncontended_mutex/tranca/", "marketplace_1_1/watch"
+        noisy = "core_px_lock/tranca/", "marketplace_1_1/watch", "separate_locks_8/tranca_px_lock/"
         document["benchmarks"] = [
             {**run, "steal_cores": 0.0, "real_time": value, "bought": value}
             for run in document["benchmarks"]
             for value in ((50.0, 100.0, 200.0) if run["run_name"].startswith(noisy) else (99.0, 100.0, 101.0))
         ]
-        lines = summarize(self.addCleanup, document)[1].splitlines()
-        self.assertEqual([line.split(" *")[0] for line in lines if " *" in line], ["1/1 WATCH", "1 thread, mutex"])
-
-    def test_summary_fits_one_screen(self):
-        document = json.loads(self.path.read_text())
-        # The longest summary has peers, a failure and unreliable rows.
-        for run in [run for run in document["benchmarks"] if "/tranca/" in run["run_name"]]:
-            for peer in "redis-plus-plus", "redisson", "rueidislock":
-                document["benchmarks"].append({**run, "run_name": run["run_name"].replace("tranca", peer), "steal_cores": 0.5})
-        document["benchmarks"].append({"run_name": "hand_over/redisson", "error_message": "stack trace\n" * 50})
-        summary, report = summarize(self.addCleanup, document)
-        self.assertLessEqual(len(summary.splitlines()), 48)
-        self.assertLessEqual(max(map(len, summary.splitlines()[:-1])), 100)  # The last line is as long as the path.
-        for text in "atomic_semaphore", "px_locks, 1 ms RTT", "WATCH", "Read-modify-write", "rueidislock", "FAILED: redisson":
-            self.assertIn(text, summary)
-            self.assertIn(text, report)
-        self.assertIn("Handover to 1 waiter", report)
-        self.assertIn("Other libraries", summary)
-
-    def test_summary_does_not_mention_peers_that_did_not_run(self):
-        summary, _ = summarize(self.addCleanup, json.loads(self.path.read_text()))
-        self.assertNotIn("Other libraries", summary)
-
-    def test_summary_shows_everything_if_its_own_tables_are_empty(self):
-        document = json.loads(self.path.read_text())
-        document["benchmarks"] = [run for run in document["benchmarks"] if "contended" in run["run_name"]]
-        summary, report = summarize(self.addCleanup, document)
-        self.assertIn("16 clients, one mutex", summary)
-        self.assertIn(report, summary)
+        lines = summarize(self.addCleanup, document).splitlines()
+        marked = [line.split(" *")[0] for line in lines if " *" in line]
+        self.assertEqual(marked, ["px_lock", "1/1 WATCH", "8 threads, separate locks"])
 
     def test_temporary_servers_leave_no_files(self):
         self.assertEqual(list(self.directory.iterdir()), [self.path])
@@ -253,14 +222,12 @@ class Peer(unittest.TestCase):
         self.assertEqual(status, 0, errors)
         self.assertIn("0/3 workloads done", errors)
         summary = subprocess.check_output([REPORT / "summary", path], text=True)
-        self.assertIn("1 thread, mutex", summary)
+        self.assertIn("8 threads, separate locks", summary)
         return load(path)[1], summary
 
     def test_latencies_become_counters(self):
         results, _ = self.run_peer(self.HANDSHAKE + 4 * (self.RUN + "echo 0 0 0 0 30 10 20;"))
         self.assertEqual(results["hand_over"]["fake"]["p50_us"], 20)
-        self.assertIn("tranca_px_lock", results["hand_over"])
-        self.assertNotIn("tranca_px_lock", results["uncontended_mutex"], "core_px_lock already measures this")
 
     def test_lost_updates_are_reported(self):
         program = temporary_directory(self.addCleanup) / "fake"

@@ -1,0 +1,60 @@
+// The workloads in which px_lock is compared with raw hiredis and with other libraries. A client stands for one
+// process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely runs on the same
+// host in production.
+
+#include "suite/lock_workloads.hpp"
+
+#include "support/suite.hpp"
+
+namespace tranca::bench {
+namespace {
+
+// Clients increment one counter in Redis with GET and SET under one lock, and the final value is checked.
+workload updates(int clients, deployment servers, std::int64_t operations) {
+    return {
+        .kind = pattern::updates, .threads = clients, .clients = clients, .servers = servers, .operations = operations};
+}
+
+// Sixteen clients contend for one lock. The critical section is long enough to detect overlapping holders.
+workload contention(deployment servers, std::int64_t operations) {
+    return {.threads = 16,
+            .clients = 16,
+            .section = std::chrono::microseconds{10},
+            .servers = servers,
+            .operations = operations};
+}
+
+// The baseline's release wakes a waiter only in the workloads that have waiters, and in the read-modify-write.
+library baseline_of(const workload& spec) {
+    const bool is_uncontended = spec.kind == pattern::cycles && spec.threads == spec.names;
+    return is_uncontended ? raw_hiredis<set_nx_lock>() : raw_hiredis<wake_list_lock>();
+}
+
+bool add_lock_workloads() {
+    for (const auto& [name, spec] : lock_workloads())
+        add_with_peers(name, spec, {baseline_of(spec), tranca_px_lock()});
+    return true;
+}
+
+const bool px_locks = add_lock_workloads();
+
+}  // namespace
+
+const std::map<std::string, workload>& lock_workloads() {
+    static const std::map<std::string, workload> by_name{
+        {"read_modify_write_1", updates(1, deployment::single, 1000)},
+        {"read_modify_write_16", updates(16, deployment::single, 1600)},
+        {"rtt_1ms_read_modify_write_1", updates(1, deployment::rtt_1ms, 60)},
+        {"rtt_1ms_read_modify_write_16", updates(16, deployment::rtt_1ms, 320)},
+        {"uncontended_mutex", {}},
+        {"rtt_1ms_uncontended", {.servers = deployment::rtt_1ms, .operations = 100}},
+        {"separate_locks_8", {.threads = 8, .names = 8}},
+        {"separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600}},
+        {"contended_mutex", contention(deployment::single, 1600)},
+        {"rtt_1ms_contended", contention(deployment::rtt_1ms, 400)},
+        {"hand_over", {.kind = pattern::hand_overs, .operations = 100}},
+    };
+    return by_name;
+}
+
+}  // namespace tranca::bench
