@@ -17,7 +17,7 @@ add_library(
   test_main.cpp)
 target_compile_features(tranca_test_support PRIVATE cxx_std_20)
 target_compile_options(tranca_test_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for std::jthread in libc++
-target_compile_definitions(tranca_test_support PRIVATE "TRANCA_ACL_PAGE=\"${PROJECT_SOURCE_DIR}/docs/acl.md\"")
+target_compile_definitions(tranca_test_support PRIVATE "TRANCA_DOCS_DIRECTORY=\"${PROJECT_SOURCE_DIR}/docs\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Hiredis::hiredis Threads::Threads)
 set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${unity_tests} UNITY_BUILD_BATCH_SIZE 0)

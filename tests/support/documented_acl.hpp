@@ -1,4 +1,4 @@
-// Creates ACL users from the rules in docs/acl.md, so that the tests verify what the documentation recommends.
+// Creates ACL users from the rules in the two acl.md guides, so that the tests verify what they recommend.
 //
 //     const acl_user user = documented_user(server, {"+select"});
 #pragma once

@@ -1,4 +1,5 @@
-// Smoke tests for Sentinel and Redis Cluster with the ACL rules from docs/acl.md. tests/managed/system covers both in depth.
+// Smoke tests for Sentinel and Redis Cluster with the ACL rules from docs/managed/acl.md.
+// tests/managed/system covers both in depth.
 #include <tranca/managed/detail/topology/slot_map.hpp>
 
 #include "support/cluster_set.hpp"

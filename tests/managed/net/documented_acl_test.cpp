@@ -1,4 +1,5 @@
-// Tests that the ACL rules in docs/acl.md are sufficient. contract/permissions_test.cpp runs each primitive with them.
+// Tests that the ACL rules in docs/managed/acl.md are sufficient.
+// contract/permissions_test.cpp runs each primitive with them.
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {

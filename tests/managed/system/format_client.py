@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An independent client for a tranca mutex, based only on docs/format.md.
+"""An independent client for a tranca mutex, based only on docs/managed/format.md.
 
 Usage: format_client.py PORT KEY [--extra-fields]
 

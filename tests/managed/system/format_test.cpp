@@ -1,4 +1,5 @@
-// Checks that docs/format.md matches the library, by sharing a lock with a Python client based only on that page.
+// Checks that docs/managed/format.md matches the library, by sharing a lock with a Python client
+// based only on that page.
 #include <cstdio>
 
 namespace tranca::testing {

@@ -1,4 +1,5 @@
-// Tests the acquisition state machine without a server, threads or a clock. See docs/architecture.md for the design.
+// Tests the acquisition state machine without a server, threads or a clock.
+// See docs/managed/architecture.md for the design.
 #include <tranca/managed/detail/net/connection.hpp>
 #include <tranca/managed/detail/protocol/acquisition.hpp>
 #include <tranca/managed/detail/protocol/mutex_protocol.hpp>

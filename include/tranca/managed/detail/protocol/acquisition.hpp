@@ -8,7 +8,7 @@
 //     step next = machine.on_replies(replies, sent, now);  // Or on_failure(), or on_notification().
 //
 // It performs no I/O and reads no clock; runtime/driver.ipp drives it. The same idempotent script takes the lock, keeps
-// the waiter's place in the queue, and recovers from a lost reply. See docs/architecture.md.
+// the waiter's place in the queue, and recovers from a lost reply. See docs/managed/architecture.md.
 //
 // Each run of that script renews an existing grant, so retries whose replies never arrive could keep the lock orphaned
 // forever. After half a TTL without a reply, the machine therefore releases its owner token, and starts over with a new

@@ -1,7 +1,7 @@
 #pragma once
 
 // The commands of a mutex. A multi_mutex uses them for each name, and a quorum_mutex on each master.
-// The scripts are src/managed/lua/mutex_*.lua, and docs/format.md describes the keys.
+// The scripts are src/managed/lua/mutex_*.lua, and docs/managed/format.md describes the keys.
 
 #include <tranca/managed/detail/protocol/protocol.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // The requests of a semaphore and a shared_mutex. The scripts are src/managed/lua/semaphore_*.lua, shared_*.lua and
-// permits_*.lua, and docs/format.md describes the keys.
+// permits_*.lua, and docs/managed/format.md describes the keys.
 
 #include <tranca/managed/detail/protocol/protocol.hpp>
 

@@ -1,8 +1,8 @@
 #pragma once
 
 // The base classes that implement every primitive, and the entry point of an acquisition. acquire() reports events and
-// waits in the local queue, and lock::acquire() then obtains a lease from the servers. docs/architecture.md walks
-// through the whole path.
+// waits in the local queue, and lock::acquire() then obtains a lease from the servers. docs/managed/architecture.md
+// walks through the whole path.
 
 #include <tranca/managed/detail/runtime/lease.hpp>
 #include <tranca/managed/detail/runtime/ticket_limiter.hpp>
