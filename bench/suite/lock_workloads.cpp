@@ -15,7 +15,8 @@ workload updates(int clients, deployment servers, std::int64_t operations) {
         .kind = pattern::updates, .threads = clients, .clients = clients, .servers = servers, .operations = operations};
 }
 
-// Sixteen clients contend for one lock. The critical section is long enough to detect overlapping holders.
+// Sixteen clients contend for one lock. The critical section is long enough to detect overlapping holders. The number
+// of operations is fixed, because a timed run is too short for a lock whose waiters poll.
 workload contention(deployment servers, std::int64_t operations) {
     return {.threads = 16,
             .clients = 16,
