@@ -66,8 +66,6 @@ enum class effect {
 /// in_doubt() indicates. Any number of threads may read an error concurrently.
 class TRANCA_API error : public std::system_error {
 public:
-    /// Creates an error.
-    ///
     /// @param code The cause.
     /// @param text A description of the operation, including the key or option that it involved.
     /// @param outcome Whether the command may have taken effect.

@@ -10,8 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/managed/detail/config.hpp>
-
 namespace tranca::inline TRANCA_ABI::managed {
 
 class client;
