@@ -97,11 +97,15 @@ void worker::note(const std::string& text) {
 }
 
 bool worker::is_holder_in_redis() const {
-    const auto is_ours = [this](const std::string& key) {
-        const auto holder = shared_.raw.checked_command({"GET", key}).text;
-        return std::ranges::any_of(tokens_, [&](const std::string& token) { return holder.starts_with(token); });
+    std::vector<testing::redis_value> holders;
+    const auto& setup = shared_.setup;
+    if (!setup.permits.empty()) holders = shared_.raw.checked_command({"ZRANGE", setup.permits, "0", "-1"}).items;
+    for (const auto& key : setup.locks)
+        holders.push_back(shared_.raw.checked_command({"GET", key}));
+    const auto is_ours = [this](const testing::redis_value& holder) {
+        return std::ranges::any_of(tokens_, [&](const std::string& token) { return holder.text.starts_with(token); });
     };
-    return std::ranges::any_of(shared_.setup.locks, is_ours);
+    return std::ranges::any_of(holders, is_ours);
 }
 
 void worker::record_busy() {
