@@ -38,7 +38,7 @@ struct never_stop {
 /// attempt, and at least every 50 ms in between.
 ///
 /// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it, and a waiting thread
-/// does not occupy the connection between its attempts.
+/// does not occupy the connection between its attempts. It must outlive the calls on it.
 class acquirable {
 public:
     /// Destroys the primitive. Guards that were acquired through it stay valid.

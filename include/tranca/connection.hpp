@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <tranca/adapter.hpp>
@@ -20,8 +21,18 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
+
 class holder_store;
-}
+
+/// What the copies of a connection share with each other, and with their locks and guards.
+struct connection_state {
+    explicit connection_state(std::shared_ptr<session> way_to_redis) : redis(std::move(way_to_redis)) {}
+
+    const std::shared_ptr<session> redis;
+    recovery_state failures;
+};
+
+}  // namespace detail
 
 /// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context, pool
 /// or client through an adapter.
@@ -39,11 +50,13 @@ class holder_store;
 /// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if the
 /// server has closed them. **All addresses of a host name must lead to the same server.**
 ///
-/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation. Its
-/// destructor sends nothing.
+/// A connection is a handle. Its copies, locks and guards share one pool, whose contexts close with the last of them.
+/// Whatever an adapter or a factory refers to must outlive them all.
 ///
-/// Threads may share a connection, and wait in FIFO order if all its contexts are in use. A connection must outlive the
-/// locks and guards that use it.
+/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation.
+/// Destroying it sends nothing.
+///
+/// Threads may share a connection, and wait in FIFO order if all its contexts are in use.
 class connection {
 public:
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
@@ -81,17 +94,17 @@ public:
     /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or redis_plus_plus_adapter().
     explicit connection(const adapter& client);
 
-    /// Closes the contexts that it owns.
-    ~connection();
+    /// Creates another handle to the same pool. A move copies too, so a connection is never empty.
+    connection(const connection&) = default;
 
-    connection(const connection&) = delete;  // Locks and guards refer to this object.
-    connection& operator=(const connection&) = delete;
+    /// Makes this handle refer to the pool of another. Existing locks and guards keep the previous one.
+    connection& operator=(const connection&) = default;
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
     /// this only to detect a bad configuration early.
     ///
     /// @throws error if the server is unavailable, or rejects the credentials or the database.
-    void connect();
+    void connect() const;
 
     /// Runs one command, and never applies it twice.
     ///
@@ -99,11 +112,11 @@ public:
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
     ///     behind.
     /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
-    reply command(const arguments& name_and_arguments);
+    reply command(const arguments& name_and_arguments) const;
 
     /// Runs a command that is written without braces, as in `command("INCRBY", key, 5)`.
     template <class... Words, class = detail::if_words<Words...>>
-    reply command(const Words&... words) {
+    reply command(const Words&... words) const {
         return command(arguments{words...});
     }
 
@@ -112,24 +125,23 @@ public:
     ///
     /// @return an array with one reply per command.
     /// @throws error as command() does.
-    reply transaction(const command_list& commands);
+    reply transaction(const command_list& commands) const;
 
     /// Runs several commands in one round trip, or in one each through a function or redis-plus-plus.
     ///
     /// @return one reply per command. Error replies are returned rather than thrown.
     /// @throws error if a command is empty or rejected, or if the connection fails.
-    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands);
+    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) const;
 
 private:
     friend class detail::holder_store;
 
     template <class Request>
-    std::invoke_result_t<Request> run(const Request& request) {
-        return detail::recovery{*session_, failures_, detail::operation::application_command}.run(request);
+    std::invoke_result_t<Request> run(const Request& request) const {
+        return detail::recovery{*state_->redis, state_->failures, detail::operation::application_command}.run(request);
     }
 
-    const std::shared_ptr<detail::session> session_;
-    detail::recovery_state failures_;
+    std::shared_ptr<detail::connection_state> state_;
 };
 
 }  // namespace TRANCA_ABI

@@ -33,9 +33,9 @@ class guarded_transaction;
 /// The release is an atomic Lua check-and-delete, so it never frees a lock that now belongs to someone else. The lease
 /// is not renewed automatically, so work that may outlast the TTL has to call extend() or use a renewing_guard.
 ///
-/// A guard is move-only. Any thread may use it, but only one at a time. It may outlive its lock object, but not its
-/// connection. After fork(), the lock stays with the parent, and the child's copy of the guard is false and releases
-/// nothing.
+/// A guard is move-only. Any thread may use it, but only one at a time. It may outlive its lock object and its
+/// connection object. After fork(), the lock stays with the parent, and the child's copy of the guard is false and
+/// releases nothing.
 class [[nodiscard]] guard {
 public:
     guard() noexcept = default;

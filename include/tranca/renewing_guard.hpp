@@ -48,8 +48,8 @@ struct renewal_options {
 ///
 /// The members are those of guard. Any thread may call `operator bool` and safe_until() at any time, and they report a
 /// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact
-/// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only, and must not outlive its
-/// connection. After fork(), the child's copy is false and releases nothing.
+/// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only. After fork(), the
+/// child's copy is false and releases nothing.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {

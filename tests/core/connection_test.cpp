@@ -26,6 +26,34 @@ using Connection = core_fixture;
 
 TEST_F(Connection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
 
+TEST_F(Connection, SharesItsPoolWithItsCopiesAndClosesItWithTheLastGuard) {
+    guard held;
+    {
+        const connection original{proxy.url()};
+        original.connect();
+        held = [copy = original] { return px_lock{copy, "thing"}.acquire(); }();
+    }
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(proxy.connections_seen(), 1U);
+    held = {};
+    EXPECT_THAT(raw.keys(), IsEmpty());
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_open() == 0; }));
+}
+
+TEST_F(Connection, CanBeAssignedInAClassBeforeTheGuardThatUsesIt) {
+    struct job {
+        job(const std::string& url, const std::string& name) : own(url), held(px_lock{own, name}.acquire()) {}
+
+        connection own;
+        renewing_guard held;
+    };
+    job current{server.url(), "first"}, next{server.url(), "second"};
+    current = std::move(next);
+    EXPECT_THAT(raw.keys(), ElementsAre("lock:second"));
+    EXPECT_TRUE(current.held.extend());
+    EXPECT_EQ(next.own.command("PING").text(), "PONG") << "a move copies the handle";
+}
+
 TEST_F(Connection, RestoresUserAndDatabaseWhenItReconnects) {
     const acl_user user{server, "app", {"~*", "+@all"}};
     connection own{

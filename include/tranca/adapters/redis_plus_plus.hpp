@@ -20,7 +20,8 @@ inline namespace TRANCA_ABI {
 /// that from its default of one connection if the application runs blocking commands. After fork(), the child needs its
 /// own client and adapter.
 ///
-/// @param client A `sw::redis::Redis` or `sw::redis::RedisCluster`, which must outlive the connection.
+/// @param client A `sw::redis::Redis` or `sw::redis::RedisCluster`, which must outlive the connection, its copies,
+///     and their locks and guards.
 /// @return the argument for the constructor of connection.
 template <class Client>
 [[nodiscard]] adapter redis_plus_plus_adapter(Client& client) {

@@ -38,16 +38,17 @@ class multi_lock final : public acquirable {
 public:
     /// Creates a handle to a set of locks, without contacting Redis. main_key() is the first of their keys in sorted order.
     ///
-    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param server The connection to use, of which this object and its guards keep a copy.
     /// @param names From 1 to 100 non-empty names, each of which is appended to the key prefix. Duplicates are ignored.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option, or too few or too many names.
-    multi_lock(connection& server, const std::vector<std::string>& names, const lock_options& options = {})
+    multi_lock(const connection& server, const std::vector<std::string>& names, const lock_options& options = {})
         : acquirable(std::make_shared<detail::multi_lock_store>(server, detail::distinct_names(names), options),
                      {options.poll, options.max_poll}) {}
 
     /// Creates a handle as the previous constructor does, from names in braces.
-    multi_lock(connection& server, std::initializer_list<std::string_view> names, const lock_options& options = {})
+    multi_lock(const connection& server, std::initializer_list<std::string_view> names,
+               const lock_options& options = {})
         : multi_lock(server, std::vector<std::string>(names.begin(), names.end()), options) {}
 
 private:

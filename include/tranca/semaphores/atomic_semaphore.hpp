@@ -33,12 +33,12 @@ class atomic_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
-    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param server The connection to use, of which this object and its guards keep a copy.
     /// @param name A non-empty name, which is appended to the key prefix.
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    atomic_semaphore(connection& server, std::string_view name, std::int64_t limit,
+    atomic_semaphore(const connection& server, std::string_view name, std::int64_t limit,
                      const atomic_semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::atomic_permit_store>(server, name, limit, options), limit,
                              {options.poll, options.max_poll}),

@@ -30,12 +30,12 @@ class clock_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
-    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param server The connection to use, of which this object and its guards keep a copy.
     /// @param name The Redis key, which must not be empty or end in ":owner" or ":counter".
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    clock_semaphore(connection& server, std::string_view name, std::int64_t limit,
+    clock_semaphore(const connection& server, std::string_view name, std::int64_t limit,
                     const semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options), limit,
                              {options.poll, options.max_poll}),

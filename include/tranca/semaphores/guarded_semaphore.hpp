@@ -40,14 +40,14 @@ class guarded_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
-    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param server The connection to use, of which this object and its guards keep a copy.
     /// @param name The main Redis key, which must not be empty or end in ":owner" or ":counter". In a Cluster, it needs
     ///     a hash tag, as in "{uploads}".
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL of a permit and related settings.
     /// @param helper The settings of the lock.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    guarded_semaphore(connection& server, std::string_view name, std::int64_t limit,
+    guarded_semaphore(const connection& server, std::string_view name, std::int64_t limit,
                       const semaphore_options& options = {}, const helper_lock_options& helper = {})
         : guarded_semaphore(fair_semaphore{server, name, limit, options}, make_lock(server, name, helper),
                             helper.wait) {}
@@ -59,7 +59,7 @@ private:
         detail::require_not_negative(lock_wait, "wait");
     }
 
-    static px_lock make_lock(connection& server, std::string_view name, const helper_lock_options& helper) {
+    static px_lock make_lock(const connection& server, std::string_view name, const helper_lock_options& helper) {
         if (helper.prefix.empty())
             throw error(errc::invalid_argument, "the prefix of the helper lock must not be empty");
         lock_options options{helper.ttl};

@@ -14,7 +14,7 @@ namespace detail {
 /// clock, and the key expires with the highest score.
 class atomic_permit_store final : public holder_store {
 public:
-    atomic_permit_store(connection& server, std::string_view name, std::int64_t limit,
+    atomic_permit_store(const connection& server, std::string_view name, std::int64_t limit,
                         const atomic_semaphore_options& options)
         : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
           limit_(limit),

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -48,7 +49,7 @@ public:
     }
 
     /// Begins a lock operation in the connection's recovery layer.
-    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, failures_, kind}; }
+    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, connection_->failures, kind}; }
 
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Requests>
@@ -78,7 +79,8 @@ public:
     const std::string key;
 
 protected:
-    holder_store(connection& server, std::string_view prefix, std::string_view name, std::optional<lease_terms> terms);
+    holder_store(const connection& server, std::string_view prefix, std::string_view name,
+                 std::optional<lease_terms> terms);
 
     /// Returns `prefix` followed by `name`. Throws errc::invalid_argument if the name is empty or too long.
     [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name);
@@ -86,7 +88,7 @@ protected:
 private:
     ownership run_script(const arguments& eval) const;
 
-    recovery_state& failures_;
+    std::shared_ptr<connection_state> connection_;
     std::optional<lease_terms> terms_;  // Empty if the lease never expires.
 };
 

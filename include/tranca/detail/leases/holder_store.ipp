@@ -19,9 +19,9 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
     if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
 }
 
-TRANCA_INLINE holder_store::holder_store(connection& server, std::string_view prefix, std::string_view name,
+TRANCA_INLINE holder_store::holder_store(const connection& server, std::string_view prefix, std::string_view name,
                                          std::optional<lease_terms> terms)
-    : redis(*server.session_), key(checked_key(prefix, name)), failures_(server.failures_), terms_(terms) {}
+    : redis(*server.state_->redis), key(checked_key(prefix, name)), connection_(server.state_), terms_(terms) {}
 
 TRANCA_INLINE std::string holder_store::checked_key(std::string_view prefix, std::string_view name) {
     constexpr std::size_t max_key_size = 1024 * 1024;
@@ -41,13 +41,15 @@ TRANCA_INLINE ownership holder_store::extend(const std::string& owner) const {
     return run_script(extend_command(owner));
 }
 
-TRANCA_INLINE const unconfirmed_releases& holder_store::unconfirmed() const { return failures_.releases.get(); }
+TRANCA_INLINE const unconfirmed_releases& holder_store::unconfirmed() const {
+    return connection_->failures.releases.get();
+}
 
 TRANCA_INLINE void holder_store::release_later(const std::string& owner) const noexcept {
     try {
         const auto now = os::time_with_suspensions();
         const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
-        failures_.releases.get().add({release_command(owner), expiry}, now);
+        connection_->failures.releases.get().add({release_command(owner), expiry}, now);
     } catch (...) {
         // Without memory, the lock is left to expire.
     }

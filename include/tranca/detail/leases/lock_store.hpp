@@ -13,9 +13,9 @@ namespace detail {
 /// A string key that holds the owner token of a lock.
 class lock_store final : public holder_store {
 public:
-    lock_store(connection& server, std::string_view name, const naive_lock_options& options);
+    lock_store(const connection& server, std::string_view name, const naive_lock_options& options);
 
-    lock_store(connection& server, std::string_view name, const lock_options& options);
+    lock_store(const connection& server, std::string_view name, const lock_options& options);
 
     arguments release_command(const std::string& owner) const override;
 

@@ -8,10 +8,10 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE lock_store::lock_store(connection& server, std::string_view name, const naive_lock_options& options)
+TRANCA_INLINE lock_store::lock_store(const connection& server, std::string_view name, const naive_lock_options& options)
     : holder_store(server, options.prefix, name, std::nullopt) {}
 
-TRANCA_INLINE lock_store::lock_store(connection& server, std::string_view name, const lock_options& options)
+TRANCA_INLINE lock_store::lock_store(const connection& server, std::string_view name, const lock_options& options)
     : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
       ttl_ms_(std::to_string(options.ttl.count())) {}
 

@@ -27,7 +27,7 @@ namespace detail {
 /// of another type counts as someone else's and does not keep the others from being released.
 class multi_lock_store final : public holder_store {
 public:
-    multi_lock_store(connection& server, const std::vector<std::string>& names, const lock_options& options)
+    multi_lock_store(const connection& server, const std::vector<std::string>& names, const lock_options& options)
         : holder_store(server, options.prefix, names.front(), lease_terms{options.ttl, options.margin}),
           ttl_ms_(std::to_string(options.ttl.count())) {
         for (const auto& name : names)

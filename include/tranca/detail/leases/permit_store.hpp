@@ -35,7 +35,7 @@ private:
 class permit_store final : public holder_store {
 public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
-    permit_store(connection& server, std::string_view name, const semaphore_options& options,
+    permit_store(const connection& server, std::string_view name, const semaphore_options& options,
                  std::string order_key = {})
         : holder_store(server, "", name, lease_terms{options.ttl, options.margin}),
           order_key_(std::move(order_key)),

@@ -30,33 +30,32 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
 }  // namespace detail
 
 TRANCA_INLINE connection::connection(const connection_options& options)
-    : session_(std::make_shared<detail::owned_pool>(options)) {}
+    : connection(adapter{std::make_shared<detail::owned_pool>(options)}) {}
 
 TRANCA_INLINE connection::connection(context_factory factory, int max_connections)
-    : session_(std::make_shared<detail::owned_pool>(std::move(factory), max_connections)) {}
+    : connection(adapter{std::make_shared<detail::owned_pool>(std::move(factory), max_connections)}) {}
 
-TRANCA_INLINE connection::connection(const adapter& client) : session_(client.session_) {}
+TRANCA_INLINE connection::connection(const adapter& client)
+    : state_(std::make_shared<detail::connection_state>(client.session_)) {}
 
-TRANCA_INLINE connection::~connection() = default;
+TRANCA_INLINE void connection::connect() const { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
 
-TRANCA_INLINE void connection::connect() { detail::hiredis::check_pong(pipeline({{"PING"}}).front()); }
-
-TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) {
+TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) const {
     const auto words = detail::words_of(name_and_arguments);
     detail::require_stateless(words);
     // A script may return TRYAGAIN itself, after it has written.
-    if (detail::runs_a_script(words.front())) return session_->application_command(words);
-    return run([&] { return session_->application_command(words); });
+    if (detail::runs_a_script(words.front())) return state_->redis->application_command(words);
+    return run([&] { return state_->redis->application_command(words); });
 }
 
-TRANCA_INLINE reply connection::transaction(const command_list& commands) {
+TRANCA_INLINE reply connection::transaction(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
-    return run([&] { return session_->transaction(words); });
+    return run([&] { return state_->redis->transaction(words); });
 }
 
-TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& commands) {
+TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
-    return run([&] { return session_->pipeline(words); });
+    return run([&] { return state_->redis->pipeline(words); });
 }
 
 }  // namespace TRANCA_ABI
