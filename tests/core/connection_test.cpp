@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "core/core_fixture.hpp"
+#include "core/name_spellings.hpp"
 #include "core/spellings.hpp"
 #include "support/signals.hpp"
 
@@ -25,6 +26,8 @@ using Connection = core_fixture;
 }
 
 TEST_F(Connection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
+
+TEST_F(Connection, LocksTheNamesThatAreListedInCxx20) { expect_each_primitive_to_lock_what_it_lists(redis, raw); }
 
 TEST_F(Connection, SharesItsPoolWithItsCopiesAndClosesItWithTheLastGuard) {
     guard held;

@@ -41,7 +41,7 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    fenced_lock(const connection& server, std::string_view name, const lock_options& options = {})
+    fenced_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
           fences_key_(detail::helper_key(main_key(), "fences")),
           ttl_ms_(std::to_string(options.ttl.count())) {}

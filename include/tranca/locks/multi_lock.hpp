@@ -3,11 +3,9 @@
 /// @file
 /// A lock on several names at once.
 
-#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/multi_lock_store.hpp>
@@ -39,17 +37,13 @@ public:
     /// Creates a handle to a set of locks, without contacting Redis. main_key() is the first of their keys in sorted order.
     ///
     /// @param server The connection to use, of which this object and its guards keep a copy.
-    /// @param names From 1 to 100 non-empty names, each of which is appended to the key prefix. Duplicates are ignored.
+    /// @param names From 1 to 100 non-empty strings, in braces or in a container. Each is appended to the key prefix,
+    ///     and duplicates are ignored.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option, or too few or too many names.
-    multi_lock(const connection& server, const std::vector<std::string>& names, const lock_options& options = {})
+    multi_lock(const connection& server, const detail::lock_names& names, const lock_options& options = {})
         : acquirable(std::make_shared<detail::multi_lock_store>(server, detail::distinct_names(names), options),
                      {options.poll, options.max_poll}) {}
-
-    /// Creates a handle as the previous constructor does, from names in braces.
-    multi_lock(const connection& server, std::initializer_list<std::string_view> names,
-               const lock_options& options = {})
-        : multi_lock(server, std::vector<std::string>(names.begin(), names.end()), options) {}
 
 private:
     // A request that was sent twice succeeds if it finds its own keys.

@@ -5,7 +5,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
@@ -29,7 +28,7 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix.
     /// @param options The key prefix and the polling interval.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    naive_lock(const connection& server, std::string_view name, const naive_lock_options& options = {})
+    naive_lock(const connection& server, detail::lock_name name, const naive_lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
 
 private:

@@ -5,7 +5,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
@@ -29,7 +28,7 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    timeout_lock(const connection& server, std::string_view name, const lock_options& options = {})
+    timeout_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 

@@ -10,6 +10,7 @@
 #include <stop_token>
 #include <utility>
 
+#include <tranca/detail/util/lock_name.hpp>
 #include <tranca/error.hpp>
 #include <tranca/managed/guard.hpp>
 #include <tranca/managed/inspect.hpp>

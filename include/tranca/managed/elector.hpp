@@ -10,7 +10,6 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <string_view>
 
 #include <tranca/managed/mutex.hpp>
 #include <tranca/managed/options.hpp>
@@ -74,11 +73,11 @@ public:
     ///     empty, "hostname:pid" is used.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, address or option.
-    elector(const client& redis, std::string_view name, const std::string& address,
+    elector(const client& redis, detail::lock_name name, const std::string& address,
             const elector_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    elector(const client&&, std::string_view, const std::string&, const elector_options& = {}) = delete;
+    elector(const client&&, detail::lock_name, const std::string&, const elector_options& = {}) = delete;
 
     /// Waits until this process becomes the leader, and then calls `lead` on the calling thread.
     ///

@@ -5,11 +5,6 @@
 
 #include <tranca/managed/detail/config.hpp>
 
-#include <initializer_list>
-#include <span>
-#include <string>
-#include <string_view>
-
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
@@ -44,24 +39,13 @@ public:
     /// Creates a handle to a fixed set of mutexes, without contacting Redis.
     ///
     /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
-    /// @param names From 1 to 100 mutex names in any order. Duplicates are ignored.
+    /// @param names From 1 to 100 mutex names in any order, in braces or in a container. Duplicates are ignored.
     /// @param options The settings for all names.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    multi_mutex(const client& redis, std::initializer_list<std::string_view> names, const multi_options& options = {});
+    multi_mutex(const client& redis, const detail::lock_names& names, const multi_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    multi_mutex(const client&&, std::initializer_list<std::string_view>, const multi_options& = {}) = delete;
-
-    /// Creates a handle to a set of mutexes that is determined at run time, without contacting Redis.
-    ///
-    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
-    /// @param names From 1 to 100 mutex names in any order. Duplicates are ignored.
-    /// @param options The settings for all names.
-    /// @throws error with errc::invalid_argument for an invalid name or option.
-    multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options = {});
-
-    /// Deleted because a temporary client would be destroyed before this object could use it.
-    multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
+    multi_mutex(const client&&, const detail::lock_names&, const multi_options& = {}) = delete;
 };
 
 }  // namespace tranca::inline TRANCA_ABI::managed

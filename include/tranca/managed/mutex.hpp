@@ -55,14 +55,10 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
     /// @param options The lease, fairness and other settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    mutex(const client& redis, std::string_view name, const mutex_options& options = {});
+    mutex(const client& redis, detail::lock_name name, const mutex_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;  // give the client a name
-
-    /// Deleted because locking several names requires a multi_mutex.
-    mutex(const client& redis, std::initializer_list<std::string_view> names,
-          const mutex_options& options = {}) = delete;
+    mutex(const client&&, detail::lock_name, const mutex_options& = {}) = delete;  // give the client a name
 
     /// Takes over a lock that another process has offered with guard::hand_off(), and issues a new fencing token.
     ///

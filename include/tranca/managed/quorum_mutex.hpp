@@ -8,7 +8,6 @@
 #include <functional>
 #include <initializer_list>
 #include <span>
-#include <string_view>
 #include <type_traits>
 #include <vector>
 
@@ -75,20 +74,20 @@ public:
     /// @param options The lease, timeout and other settings.
     /// @throws error with errc::invalid_argument for an invalid name or option, or if `masters` is empty, contains a
     ///     server twice, or contains a Sentinel or Cluster client.
-    quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options = {});
+    quorum_mutex(const clients& masters, detail::lock_name name, const quorum_options& options = {});
 
     /// Creates a handle from a braced list of clients, with the same requirements as the first constructor.
-    quorum_mutex(std::initializer_list<std::reference_wrapper<const client>> masters, std::string_view name,
+    quorum_mutex(std::initializer_list<std::reference_wrapper<const client>> masters, detail::lock_name name,
                  const quorum_options& options = {})
         : quorum_mutex(clients{masters}, name, options) {}
 
     /// Creates a handle from a contiguous container of clients, with the same requirements as the first constructor.
-    quorum_mutex(std::span<const client> masters, std::string_view name, const quorum_options& options = {})
+    quorum_mutex(std::span<const client> masters, detail::lock_name name, const quorum_options& options = {})
         : quorum_mutex(clients{masters.begin(), masters.end()}, name, options) {}
 
     /// Deleted because a temporary container would destroy its clients while the lock still needs them.
     template <detail::owns_clients Container>
-    quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
+    quorum_mutex(const Container&&, detail::lock_name, const quorum_options& = {}) = delete;
 };
 
 }  // namespace tranca::inline TRANCA_ABI::managed

@@ -5,8 +5,6 @@
 
 #include <tranca/managed/detail/config.hpp>
 
-#include <string_view>
-
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
 
@@ -47,10 +45,10 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
     /// @param options The lease, fairness and other settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    recursive_mutex(const client& redis, std::string_view name, const mutex_options& options = {});
+    recursive_mutex(const client& redis, detail::lock_name name, const mutex_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    recursive_mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;
+    recursive_mutex(const client&&, detail::lock_name, const mutex_options& = {}) = delete;
 };
 
 }  // namespace tranca::inline TRANCA_ABI::managed

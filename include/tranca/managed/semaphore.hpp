@@ -50,10 +50,10 @@ public:
     /// @param limit The number of permits, from 1 to 2^31.
     /// @param options The lease and other settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    semaphore(const client& redis, std::string_view name, std::int64_t limit, const semaphore_options& options = {});
+    semaphore(const client& redis, detail::lock_name name, std::int64_t limit, const semaphore_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    semaphore(const client&&, std::string_view, std::int64_t, const semaphore_options& = {}) = delete;
+    semaphore(const client&&, detail::lock_name, std::int64_t, const semaphore_options& = {}) = delete;
 
     /// Returns a handle to the same semaphore that acquires several permits atomically. This does not contact Redis.
     ///

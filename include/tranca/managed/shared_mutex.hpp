@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <stop_token>
-#include <string_view>
 
 #include <tranca/managed/acquirable.hpp>
 #include <tranca/managed/options.hpp>
@@ -76,10 +75,10 @@ public:
     /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
     /// @param options The lease and other settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
-    shared_mutex(const client& redis, std::string_view name, const shared_options& options = {});
+    shared_mutex(const client& redis, detail::lock_name name, const shared_options& options = {});
 
     /// Deleted because a temporary client would be destroyed before this object could use it.
-    shared_mutex(const client&&, std::string_view, const shared_options& = {}) = delete;  // give the client a name
+    shared_mutex(const client&&, detail::lock_name, const shared_options& = {}) = delete;  // give the client a name
 
     /// Returns a handle that acquires this lock for reading.
     [[nodiscard]] shared_side shared() const;

@@ -38,7 +38,7 @@ public:
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    atomic_semaphore(const connection& server, std::string_view name, std::int64_t limit,
+    atomic_semaphore(const connection& server, detail::lock_name name, std::int64_t limit,
                      const atomic_semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::atomic_permit_store>(server, name, limit, options), limit,
                              {options.poll, options.max_poll}),

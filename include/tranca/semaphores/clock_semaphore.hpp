@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include <tranca/detail/leases/permit_store.hpp>
 #include <tranca/semaphores/counting_semaphore.hpp>
@@ -35,7 +34,7 @@ public:
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    clock_semaphore(const connection& server, std::string_view name, std::int64_t limit,
+    clock_semaphore(const connection& server, detail::lock_name name, std::int64_t limit,
                     const semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options), limit,
                              {options.poll, options.max_poll}),

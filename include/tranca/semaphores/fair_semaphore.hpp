@@ -37,7 +37,7 @@ public:
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    fair_semaphore(const connection& server, std::string_view name, std::int64_t limit,
+    fair_semaphore(const connection& server, detail::lock_name name, std::int64_t limit,
                    const semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options, order_key_of(name)), limit,
                              {options.poll, options.max_poll}),

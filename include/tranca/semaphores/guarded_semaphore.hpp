@@ -47,7 +47,7 @@ public:
     /// @param options The TTL of a permit and related settings.
     /// @param helper The settings of the lock.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
-    guarded_semaphore(const connection& server, std::string_view name, std::int64_t limit,
+    guarded_semaphore(const connection& server, detail::lock_name name, std::int64_t limit,
                       const semaphore_options& options = {}, const helper_lock_options& helper = {})
         : guarded_semaphore(fair_semaphore{server, name, limit, options}, make_lock(server, name, helper),
                             helper.wait) {}

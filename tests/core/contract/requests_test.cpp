@@ -1,5 +1,6 @@
 // Locks and commands on a healthy server.
 #include "core/contract/connection_fixture.hpp"
+#include "core/name_spellings.hpp"
 #include "core/spellings.hpp"
 
 namespace tranca::testing {
@@ -152,6 +153,10 @@ TEST_P(Requests, AreCheckedByConnect) {
     proxy.refuse_connections();
     EXPECT_TRUE(error_of([&] { redis.connect(); }).temporary());
 }
+
+using Names = core_fixture;
+
+TEST_F(Names, AreLockedAsTheyAreListedInCxx17) { expect_each_primitive_to_lock_what_it_lists(redis, raw); }
 
 }  // namespace
 }  // namespace tranca::testing

@@ -1,4 +1,5 @@
 // Tests that a program moves between the core and the managed locks by changing only the names of its types.
+#include "core/name_spellings.hpp"
 #include "core/spellings.hpp"
 
 namespace tranca::testing {
@@ -29,6 +30,23 @@ TEST_F(Vocabulary, ClientAcceptsEachSpellingOfACommand) {
     expect_each_command_spelling_to_work(managed_redis);
     EXPECT_EQ(managed_redis.command("GET", key{"k"}).text(), "20");
     EXPECT_EQ(redis.command({"GET", key{"k"}}).text(), "20");
+}
+
+template <class Client>
+constexpr bool elects_for_two_names = requires(const Client& on) {
+    elector{on, {"alice", "bob"}, "here"};
+};
+
+TEST_F(Vocabulary, EveryPrimitiveLocksTheNamesThatAreListed) {
+    const client other{server.url()};
+    const quorum_mutex::clients masters{other};
+    expect_only_one_name_to_compile<mutex>(other);
+    expect_only_one_name_to_compile<recursive_mutex>(other);
+    expect_only_one_name_to_compile<shared_mutex>(other);
+    expect_only_one_name_to_compile<semaphore>(other, 1);
+    expect_only_one_name_to_compile<quorum_mutex>(masters);
+    expect_all_listed_names_to_be_locked<multi_mutex>(other, raw);
+    EXPECT_FALSE(elects_for_two_names<client>);
 }
 
 TEST_F(Vocabulary, EveryPrimitiveTakesATtlInBraces) {

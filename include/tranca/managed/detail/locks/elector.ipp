@@ -56,7 +56,8 @@ void pause_or_rethrow(const error& failure, const client_state& client, const st
 
 }  // namespace
 
-elector::elector(const client& redis, std::string_view name, const std::string& address, const elector_options& options)
+elector::elector(const client& redis, detail::lock_name name, const std::string& address,
+                 const elector_options& options)
     : lock_(redis, name,
             {.ttl = options.ttl,
              .margin = options.margin,

@@ -217,8 +217,7 @@ private:
     }
 };
 
-template <class Names>
-std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, const multi_options& options) {
+std::shared_ptr<const lock> make_multi(const client& redis, const lock_names& names, const multi_options& options) {
     std::set<std::string> keys;
     for (const auto& name : names)
         keys.emplace(main_key_for(options.prefix, name).bytes());
@@ -237,11 +236,7 @@ std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, 
 
 }  // namespace
 
-multi_mutex::multi_mutex(const client& redis, std::initializer_list<std::string_view> names,
-                         const multi_options& options)
-    : acquirable(make_multi(redis, names, options)) {}
-
-multi_mutex::multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options)
+multi_mutex::multi_mutex(const client& redis, const detail::lock_names& names, const multi_options& options)
     : acquirable(make_multi(redis, names, options)) {}
 
 }  // namespace tranca::inline TRANCA_ABI::managed

@@ -31,10 +31,10 @@ std::shared_ptr<const lock> make_mutex(const client& redis, std::string_view nam
 
 }  // namespace
 
-mutex::mutex(const client& redis, std::string_view name, const mutex_options& options)
+mutex::mutex(const client& redis, detail::lock_name name, const mutex_options& options)
     : acquirable(make_mutex(redis, name, options, false)) {}
 
-recursive_mutex::recursive_mutex(const client& redis, std::string_view name, const mutex_options& options)
+recursive_mutex::recursive_mutex(const client& redis, detail::lock_name name, const mutex_options& options)
     : acquirable(make_mutex(redis, name, options, true)) {}
 
 guard mutex::adopt(std::string_view text) const {

@@ -78,7 +78,7 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
 
 }  // namespace
 
-quorum_mutex::quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options)
+quorum_mutex::quorum_mutex(const clients& masters, detail::lock_name name, const quorum_options& options)
     : acquirable(make_quorum(masters, name, options)) {}
 
 }  // namespace tranca::inline TRANCA_ABI::managed

@@ -38,7 +38,7 @@ std::shared_ptr<const lock> make_semaphore(const client& redis, std::string_view
 
 }  // namespace
 
-semaphore::semaphore(const client& redis, std::string_view name, std::int64_t limit, const semaphore_options& options)
+semaphore::semaphore(const client& redis, detail::lock_name name, std::int64_t limit, const semaphore_options& options)
     : acquirable(make_semaphore(redis, name, limit, options)) {}
 
 semaphore semaphore::weighted(std::int64_t count) const {

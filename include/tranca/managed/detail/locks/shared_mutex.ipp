@@ -94,7 +94,7 @@ upgrade_result upgrade_reader(blocking_context& this_thread, const shared_mutex&
 
 }  // namespace
 
-shared_mutex::shared_mutex(const client& redis, std::string_view name, const shared_options& options)
+shared_mutex::shared_mutex(const client& redis, detail::lock_name name, const shared_options& options)
     : acquirable(std::make_shared<shared_mutex_lock>(redis, name, options)) {}
 
 shared_side shared_mutex::shared() const { return shared_side{{detail::lock_of(*this), &sides_of(*this).readers}}; }
