@@ -1,5 +1,11 @@
 #pragma once
 
+#ifdef __linux__
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
+#endif
+
 #include <csignal>
 #include <memory>
 #include <thread>
@@ -10,6 +16,24 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::os {
+
+// A thread inherits its priority and CPU affinity from its creator, which may be a low-priority or pinned application
+// thread. That could starve lease renewal. This is a best effort, so failures are ignored.
+inline void use_scheduling_of_main_thread() noexcept {
+#ifdef __linux__
+    const pid_t main_thread = ::getpid();
+    const sched_param no_priority{};
+    if (::sched_getscheduler(0) == SCHED_IDLE && ::sched_getscheduler(main_thread) != SCHED_IDLE)
+        ::sched_setscheduler(0, SCHED_OTHER, &no_priority);
+    const int main_nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(main_thread));
+    if (main_nice < ::getpriority(PRIO_PROCESS, 0)) ::setpriority(PRIO_PROCESS, 0, main_nice);
+    cpu_set_t cpus, main_cpus;
+    if (::sched_getaffinity(0, sizeof cpus, &cpus) != 0) return;
+    if (::sched_getaffinity(main_thread, sizeof main_cpus, &main_cpus) != 0) return;
+    CPU_OR(&cpus, &cpus, &main_cpus);
+    ::sched_setaffinity(0, sizeof cpus, &cpus);
+#endif
+}
 
 /// Starts a thread that blocks all signals except those of a crash, so that they keep going to the application's own
 /// threads. Throws std::system_error.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <tranca/detail/protocol/openssl.hpp>
+#include <tranca/detail/system/file_version.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 

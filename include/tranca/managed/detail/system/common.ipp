@@ -68,8 +68,6 @@ event::~event() {
 
 #ifndef TRANCA_SYSTEM_LINUX
 
-void use_scheduling_of_main_thread() noexcept {}
-
 void wake_flag::set() noexcept {
     if (state_.exchange(is_set) != has_sleeper) return;
     const std::lock_guard lock{mutex_};

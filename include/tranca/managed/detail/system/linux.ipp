@@ -5,9 +5,7 @@
 #ifdef TRANCA_SYSTEM_LINUX
 
 #include <linux/futex.h>
-#include <sched.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include <algorithm>
@@ -16,22 +14,6 @@ namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 static timespec timespec_of(std::chrono::nanoseconds time) noexcept {
     return {static_cast<time_t>(time.count() / std::nano::den), static_cast<long>(time.count() % std::nano::den)};
-}
-
-// A thread inherits its priority and CPU affinity from its creator, which may be a low-priority or pinned application
-// thread. That could starve lease renewal. This is a best effort, so failures are ignored.
-void use_scheduling_of_main_thread() noexcept {
-    const pid_t main_thread = ::getpid();
-    const sched_param no_priority{};
-    if (::sched_getscheduler(0) == SCHED_IDLE && ::sched_getscheduler(main_thread) != SCHED_IDLE)
-        ::sched_setscheduler(0, SCHED_OTHER, &no_priority);
-    const int main_nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(main_thread));
-    if (main_nice < ::getpriority(PRIO_PROCESS, 0)) ::setpriority(PRIO_PROCESS, 0, main_nice);
-    cpu_set_t cpus, main_cpus;
-    if (::sched_getaffinity(0, sizeof cpus, &cpus) != 0) return;
-    if (::sched_getaffinity(main_thread, sizeof main_cpus, &main_cpus) != 0) return;
-    CPU_OR(&cpus, &cpus, &main_cpus);
-    ::sched_setaffinity(0, sizeof cpus, &cpus);
 }
 
 void wake_flag::set() noexcept {

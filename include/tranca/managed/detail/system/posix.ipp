@@ -8,7 +8,6 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #ifdef TRANCA_SYSTEM_LINUX
 #include <sys/prctl.h>
@@ -21,19 +20,6 @@
 #include <memory>
 
 namespace tranca::inline TRANCA_ABI::managed::detail::os {
-
-std::string file_version(const std::string& path) {
-    struct stat file {};
-    if (::stat(path.c_str(), &file) != 0) return {};
-#ifdef __APPLE__
-    const auto changed_at = file.st_ctimespec;
-#else
-    const auto changed_at = file.st_ctim;
-#endif
-    using std::to_string;
-    return to_string(file.st_ino) + ':' + to_string(file.st_size) + ':' + to_string(changed_at.tv_sec) + '.' +
-           to_string(changed_at.tv_nsec);
-}
 
 // The address of a function with external linkage could be that of another copy of the library.
 static void in_this_module() noexcept {}

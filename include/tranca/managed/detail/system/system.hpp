@@ -41,9 +41,6 @@ namespace tranca::inline TRANCA_ABI::managed::detail::os {
 
 // The machine and the process.
 
-/// Returns a string that changes when the file is modified or replaced.
-[[nodiscard]] std::string file_version(const std::string& path);
-
 /// Prevents the shared library that contains this code from being unloaded, since detached threads may still run it.
 void pin_module() noexcept;
 
@@ -61,9 +58,6 @@ void watch_for_exit() noexcept;
 
 /// Starts a thread that blocks all signals except those of a crash. Throws std::system_error.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
-
-/// On Linux, gives the calling thread at least the priority and CPU affinity of the main thread, if permitted.
-void use_scheduling_of_main_thread() noexcept;
 
 /// A flag that one thread waits for, and any thread may set.
 class wake_flag {

@@ -32,14 +32,6 @@ int open_socket_of_type(int family, int type) noexcept {
 
 }  // namespace
 
-std::string file_version(const std::string& path) {
-    WIN32_FILE_ATTRIBUTE_DATA file{};
-    if (::GetFileAttributesExA(path.c_str(), GetFileExInfoStandard, &file) == 0) return {};
-    using std::to_string;
-    return to_string(file.nFileSizeLow) + ':' + to_string(file.ftLastWriteTime.dwHighDateTime) + '.' +
-           to_string(file.ftLastWriteTime.dwLowDateTime);
-}
-
 void pin_module() noexcept {
     static const wchar_t in_this_module = 0;
     HMODULE module = nullptr;
