@@ -24,13 +24,15 @@ struct renewal_options {
     timespan max_hold{milliseconds{0}};
 
     /// A function that interrupts the work, for example by closing a stream that is blocked in a read. It receives an
-    /// error with errc::lease_lost.
+    /// error with errc::lease_lost, which says why the lease was not renewed.
     ///
-    /// The renewal thread calls it at most once, if the lease ends before the guard gives it up. That includes a commit()
-    /// whose outcome is unknown. A release waits for the call, so the function must not use its guard, or wait for a
-    /// thread that does. It may drop the last reference to the guard's owner, and its exceptions are ignored.
+    /// It is called at most once, as soon as the lease ends before the guard gives it up. A renewal that hangs does not
+    /// delay the call, but a commit() that is under way does, and counts as a loss if its outcome is unknown. The function
+    /// runs on a second thread, with the signal mask of the thread that created the guard, and its exceptions are ignored.
     ///
-    /// A request that hangs can delay the call until after another holder has started, whereas `if (held)` stays timely.
+    /// A release waits for the call, so the function must not use its guard, or wait for a thread that does. It should
+    /// capture a std::weak_ptr to the guard's owner, because a std::shared_ptr would keep the lock forever. It may drop the
+    /// last reference to that owner.
     std::function<void(const error&)> on_lost{};
 };
 
@@ -50,6 +52,8 @@ struct renewal_options {
 /// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact
 /// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only. After fork(), the
 /// child's copy is false and releases nothing.
+///
+/// Each guard costs a thread, so use the managed locks for more than about 1,000 at a time.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {
@@ -103,20 +107,20 @@ public:
 
     /// Extends the lease now, which also checks that Redis still has the lock. See guard::extend().
     bool extend() {
-        if (is_usable()) renewer_->use([](guard& held) { return held.extend(); });
+        if (is_usable()) renewer_->extend();
         return static_cast<bool>(*this);
     }
 
     /// Runs commands atomically if Redis still has the lock, and keeps renewing it. See guard::transaction().
     reply transaction(const command_list& commands) {
         if (!is_usable()) return guard{}.transaction(commands);
-        return renewer_->use([&](guard& held) { return held.transaction(commands); });
+        return renewer_->transaction(commands);
     }
 
     /// Runs commands as transaction() does, and releases the lock if all of them succeed. See guard::commit().
     reply commit(const command_list& commands) {
         if (!is_usable()) return guard{}.commit(commands);
-        return renewer_->commit([&](guard& held) { return held.commit(commands); });
+        return renewer_->commit(commands);
     }
 
     /// Stops renewing, and releases the lock. The destructor and the move assignment do so too. See guard::release().

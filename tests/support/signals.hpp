@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <ctime>
 #include <thread>
@@ -51,6 +52,23 @@ private:
 
     sigset_t before_{};
     bool pipe_was_pending_{false};
+};
+
+// Handles a signal until the end of the scope, and records whether it has arrived. Only one instance may exist at a time.
+class recorded_signal {
+public:
+    explicit recorded_signal(int number) : number_(number) {
+        has_arrived_ = false;
+        before_ = ::signal(number, [](int) { has_arrived_ = true; });
+    }
+    ~recorded_signal() { ::signal(number_, before_); }
+
+    [[nodiscard]] bool has_arrived() const { return has_arrived_; }
+
+private:
+    static inline std::atomic<bool> has_arrived_{false};
+    int number_;
+    void (*before_)(int);
 };
 
 // Raises a signal every millisecond, so that blocking system calls fail with EINTR.

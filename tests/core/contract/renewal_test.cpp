@@ -1,5 +1,6 @@
 // renewing_guard. The merge gate also runs these tests under ThreadSanitizer.
 #include "core/contract/connection_fixture.hpp"
+#include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -85,7 +86,7 @@ TEST_P(Renewing, ReportsADeletedKeyOnce) {
     std::this_thread::sleep_for(2 * ttl);
     held = {};
     EXPECT_EQ(losses, 1);
-    EXPECT_THAT(last_loss, HasSubstr("lock:job"));
+    EXPECT_THAT(last_loss, AllOf(HasSubstr("lock:job"), HasSubstr("no longer held")));
 }
 
 TEST_P(Renewing, ReportsAnOutageOnceWhenTheLeaseEnds) {
@@ -98,6 +99,40 @@ TEST_P(Renewing, ReportsAnOutageOnceWhenTheLeaseEnds) {
     EXPECT_LT(clock::now(), lease_end + ttl / 10) << "the key has not expired yet";
     held = {};
     EXPECT_EQ(losses, 1);
+    EXPECT_THAT(last_loss, HasSubstr("cannot extend"));
+}
+
+TEST_P(Renewing, ReportsALossWhenTheGuardTurnsFalseAlthoughARenewalHangs) {
+    renewing_guard held{px_lock{redis, "job", {10s, 9s}}.acquire(), reporting()};
+    const auto lease_end = held.safe_until();
+    proxy.black_hole(direction::to_server);
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return losses > 0; }));
+    EXPECT_GE(clock::now(), lease_end);
+    EXPECT_LT(clock::now(), lease_end + 200ms) << "the renewal times out 330 ms after the end of the lease";
+    EXPECT_THAT(last_loss, HasSubstr("unanswered"));
+    proxy.pass();
+}
+
+TEST_P(Renewing, ReportsNoLossIfACommitSucceedsAfterTheEndOfTheLease) {
+    renewing_guard held{px_lock{redis, "job", {10s, 9'500ms}}.acquire(), reporting()};
+    proxy.delay_replies(800ms, matching_regex(" INCR "));
+    held.commit({{"INCR", "done"}});
+    held = {};
+    EXPECT_EQ(losses, 0);
+}
+
+TEST_P(Renewing, CallsOnLostWithTheSignalMaskOfItsCreator) {
+    const auto can_raise_a_signal = [&] {
+        const recorded_signal raised{SIGUSR1};
+        renewing_guard held{job.acquire(), {0s, [](const error&) { std::raise(SIGUSR1); }}};
+        inspect({"DEL", job.main_key()});
+        EXPECT_FALSE(held.extend());
+        held.release();
+        return raised.has_arrived();
+    };
+    EXPECT_TRUE(can_raise_a_signal());
+    const signals_blocked blocked;
+    EXPECT_FALSE(can_raise_a_signal());
 }
 
 TEST_P(Renewing, ReportsALossThatTheApplicationHasFound) {

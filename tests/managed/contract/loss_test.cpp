@@ -1,5 +1,6 @@
 // Tests that the loss of a lease is reported once and before the key can expire, even if the server never replies.
 #include "managed/contract/contract.hpp"
+#include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -19,6 +20,13 @@ TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     EXPECT_LT(loss.time.load(), expires_after);
     EXPECT_FALSE(held);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::lease_lost) == 1; }));
+}
+
+TEST_P(Loss, LetsItsCallbackRaiseASignal) {
+    const auto held = make(expiring()).acquire();
+    const recorded_signal raised{SIGUSR1};
+    const std::stop_callback on_loss{held.lost(), [] { std::raise(SIGUSR1); }};
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raised.has_arrived(); }));
 }
 
 TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {

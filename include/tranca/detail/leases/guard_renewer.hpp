@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -46,7 +47,8 @@ private:
     std::atomic<std::chrono::nanoseconds> end_;
 };
 
-/// A guard and the thread that extends it, which takes turns with the application's calls.
+/// A guard and the thread that extends it, which takes turns with the application's calls. That thread may hang in a
+/// request, so on_lost is called by a second one, the watcher, which only waits for the end of the lease.
 class guard_renewer {
 public:
     /// Takes over `held`, which must not be empty, unless it throws errc::invalid_argument. See renewal_options.
@@ -71,28 +73,32 @@ public:
         return (std::max)(lease_.end() - now, std::chrono::nanoseconds::zero());
     }
 
-    /// Calls `action` with the guard between two renewals. It makes one that is due itself, because calls in a tight loop
-    /// could keep the thread from getting the mutex.
-    template <class Action>
-    auto use(const Action& action) {
+    /// Extends the lease now. Throws as guard::extend() does.
+    void extend() {
         const turn exclusive{*this};
-        renew_if_due();
-        if (time_left().count() == 0) expire_guard();
-        return action(held_);
+        renew();
     }
 
-    /// Calls `action` as use() does. The lease counts as ended meanwhile, because the server may already have released it.
-    template <class Action>
-    auto commit(const Action& action) {
+    /// Runs a transaction between two renewals. It makes one that is due itself, because calls in a tight loop could keep
+    /// the thread from getting the mutex.
+    reply transaction(const command_list& commands) {
         const turn exclusive{*this};
-        if (time_left().count() == 0) expire_guard();
+        renew_if_due();
+        expire_guard_if_ended();
+        return write(&guard::transaction, commands);
+    }
+
+    /// Commits between two renewals. The lease counts as ended meanwhile, because the server may already have released it.
+    reply commit(const command_list& commands) {
+        const turn exclusive{*this};
+        expire_guard_if_ended();
         is_committing_ = true;
-        auto result = action(held_);
+        auto result = write(&guard::commit, commands);
         is_given_up_ = true;
         return result;
     }
 
-    /// Ends the lease and waits for the thread. Returns the guard, which the caller then has to itself.
+    /// Ends the lease and waits for the threads. Returns the guard, which the caller then has to itself.
     guard& give_up() noexcept;
 
 private:
@@ -103,6 +109,7 @@ private:
             self.publish();
             self.is_committing_ = false;
             self.changed_.notify_one();
+            self.wake_watcher();
         }
 
         guard_renewer& self;
@@ -118,6 +125,10 @@ private:
     // Keeps the guard false after a renewal that was answered too late has revived it.
     void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
 
+    void expire_guard_if_ended() noexcept {
+        if (time_left().count() == 0) expire_guard();
+    }
+
     [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
         return time_left() - whole_lease_ / 3 * 2;
     }
@@ -127,8 +138,17 @@ private:
         return max_hold_.count() > 0 && held_for >= max_hold_;
     }
 
+    void start_threads();
+
     void renew_while_valid();
     void renew_if_due() noexcept;
+    void renew();
+    reply write(reply (guard::*operation)(const command_list&), const command_list& commands);
+
+    void set_cause(std::optional<error> failure) noexcept;
+    void wake_watcher() noexcept;
+    [[nodiscard]] bool wait_for_loss();
+    [[nodiscard]] lease_lost describe_loss();
     void report_loss() noexcept;
 
     const std::shared_ptr<const holder_store> store_;
@@ -145,6 +165,11 @@ private:
     std::condition_variable changed_;
     guard held_;
     std::thread thread_;
+
+    std::mutex watcher_mutex_;  // Protects cause_, and is never held during a request.
+    std::condition_variable may_have_ended_;
+    std::optional<error> cause_;  // The failure that would explain a loss.
+    std::thread watcher_;
 };
 
 }  // namespace detail

@@ -25,12 +25,28 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
     held_ = std::move(held);
     if (!store_->has_ttl()) return;
     try {
-        thread_ = os::start_thread_without_signals([this] {
-            renew_while_valid();
-            if (on_lost_ && !is_given_up_) report_loss();
-        });
+        start_threads();
     } catch (const std::system_error& failure) {
         throw store_->cannot("renew", {errc::no_resources, failure.what()});
+    }
+}
+
+TRANCA_INLINE void guard_renewer::start_threads() {
+    thread_ = os::start_thread_without_signals([this] {
+        renew_while_valid();
+        wake_watcher();
+    });
+    if (!on_lost_) return;
+    try {
+        watcher_ = os::start_thread_without_signals([this, signals_of_creator = os::signal_mask{}] {
+            const bool is_lost = wait_for_loss();
+            if (!is_lost) return;
+            signals_of_creator.apply_to_this_thread();
+            report_loss();
+        });
+    } catch (...) {
+        give_up();
+        throw;
     }
 }
 
@@ -41,16 +57,18 @@ TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store)
 
 TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
     const bool was_valid = lease_.is_valid(os::time_with_suspensions());
-    if (was_valid) is_given_up_ = true;  // The thread must see this by the time it sees that the lease has ended.
+    if (was_valid) is_given_up_ = true;  // The watcher must see this by the time it sees that the lease has ended.
     lease_.give_up();
+    wake_watcher();
     {
         const std::lock_guard lock{mutex_};
         if (!was_valid) expire_guard();
         changed_.notify_one();
     }
-    const bool is_in_on_lost = thread_.get_id() == std::this_thread::get_id();
-    if (is_in_on_lost) thread_.detach();
     if (thread_.joinable()) thread_.join();
+    const bool is_in_on_lost = watcher_.get_id() == std::this_thread::get_id();
+    if (is_in_on_lost) watcher_.detach();
+    if (watcher_.joinable()) watcher_.join();
     return held_;
 }
 
@@ -67,19 +85,68 @@ TRANCA_INLINE void guard_renewer::renew_while_valid() {
 TRANCA_INLINE void guard_renewer::renew_if_due() noexcept {
     if (time_until_renewal().count() > 0 || is_past_max_hold()) return;
     try {
-        held_.extend();
-        publish();
+        renew();
     } catch (...) {
         // The lease runs on, and the application learns of a lasting failure when it ends.
     }
+}
+
+TRANCA_INLINE void guard_renewer::renew() {
+    expire_guard_if_ended();
+    try {
+        const bool is_held = held_.extend();
+        if (is_held) set_cause(std::nullopt);
+        else set_cause(lease_lost{"it is no longer held in Redis"});
+    } catch (const error& failure) {
+        set_cause(failure);
+        throw;
+    }
+    publish();
+}
+
+TRANCA_INLINE reply guard_renewer::write(reply (guard::*operation)(const command_list&), const command_list& commands) {
+    try {
+        return (held_.*operation)(commands);
+    } catch (const error& failure) {
+        if (!held_) set_cause(failure);
+        throw;
+    }
+}
+
+// What happens after the end of the lease is a consequence of the loss.
+TRANCA_INLINE void guard_renewer::set_cause(std::optional<error> failure) noexcept {
+    const std::lock_guard lock{watcher_mutex_};
+    if (lease_.is_valid(os::time_with_suspensions())) cause_ = std::move(failure);
+}
+
+TRANCA_INLINE void guard_renewer::wake_watcher() noexcept {
+    const std::lock_guard lock{watcher_mutex_};
+    may_have_ended_.notify_one();
+}
+
+// A commit that is under way at the end of the lease may still succeed, so its outcome decides.
+TRANCA_INLINE bool guard_renewer::wait_for_loss() {
+    std::unique_lock lock{watcher_mutex_};
+    while (lease_.is_valid(os::time_with_suspensions()))
+        may_have_ended_.wait_for(lock, lease_.end() - os::time_with_suspensions());
+    may_have_ended_.wait(lock, [this] { return !is_committing_; });
+    return !is_given_up_;
+}
+
+TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
+    const auto text = "the lease on \"" + printable(store_->description()) + "\" has ended";
+    if (is_past_max_hold()) return lease_lost{text + " after max_hold"};
+    const std::lock_guard lock{watcher_mutex_};
+    if (!cause_) return lease_lost{text + ", because its renewal is unanswered or overdue"};
+    const bool is_failed_request = cause_->reason() != errc::lease_lost;
+    return lease_lost{text + ": " + (is_failed_request ? cause_->what() : cause_->text())};
 }
 
 // The call may destroy this object.
 TRANCA_INLINE void guard_renewer::report_loss() noexcept {
     try {
         const auto on_lost = std::move(on_lost_);
-        const auto* const when = is_past_max_hold() ? " after max_hold" : "";
-        on_lost(lease_lost{"the lease on \"" + printable(store_->description()) + "\" has ended" + when});
+        on_lost(describe_loss());
     } catch (...) {
         // Nobody on this thread could handle it.
     }

@@ -35,6 +35,20 @@ inline void use_scheduling_of_main_thread() noexcept {
 #endif
 }
 
+/// The signals that the thread which created this object was blocking at that time.
+class signal_mask {
+public:
+#ifdef _WIN32
+    void apply_to_this_thread() const noexcept {}
+#else
+    signal_mask() noexcept { pthread_sigmask(SIG_BLOCK, nullptr, &blocked_); }
+    void apply_to_this_thread() const noexcept { pthread_sigmask(SIG_SETMASK, &blocked_, nullptr); }
+
+private:
+    sigset_t blocked_{};
+#endif
+};
+
 /// Starts a thread that blocks all signals except those of a crash, so that they keep going to the application's own
 /// threads. Throws std::system_error.
 template <class Work>
@@ -49,7 +63,10 @@ template <class Work>
     const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
     const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
 #endif
-    return std::thread{std::move(work)};
+    return std::thread{[work = std::move(work)] {
+        use_scheduling_of_main_thread();
+        work();
+    }};
 }
 
 }  // namespace detail::os

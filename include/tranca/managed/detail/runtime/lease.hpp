@@ -10,6 +10,7 @@
 
 #include <cassert>
 
+#include <tranca/detail/system/threads.hpp>
 #include <tranca/managed/detail/runtime/background_requests.hpp>
 #include <tranca/managed/detail/runtime/broadcast.hpp>
 #include <tranca/managed/detail/util/callback_queue.hpp>
@@ -255,7 +256,8 @@ private:
     mutable std::mutex mutex_;  // Guards the members below.
     lease_state state_;
     std::stop_source loss_{std::nostopstate};
-    std::unique_ptr<error> last_failure_;  // Why the last renewal failed.
+    std::optional<os::signal_mask> signals_of_listener_;  // Those of the thread that first called lost().
+    std::unique_ptr<error> last_failure_;                 // Why the last renewal failed.
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;
     bool is_counted_ = false;  // Whether client_state::renewed_leases() includes this lease.
 

@@ -326,6 +326,7 @@ std::stop_token lease::lost() noexcept try {
     const auto self = shared_from_this();
     std::unique_lock lock{mutex_};
     if (!loss_.stop_possible()) loss_ = std::stop_source{};
+    if (!signals_of_listener_) signals_of_listener_.emplace();
     auto source = loss_;
     lock.unlock();
     if (lose_if_expired()) report_loss();
@@ -349,7 +350,16 @@ void lease::mark_lost(const char* reason) noexcept {
 }
 
 // Runs on a notifier thread. The event is posted elsewhere so that a slow handler cannot delay the next loss.
-void lease::run() noexcept { report_later(event::kind::lease_lost, announce_loss()); }
+// The thread unblocks signals for the callbacks, because they would otherwise be unable to raise one.
+void lease::run() noexcept {
+    const os::signal_mask own_signals;
+    std::unique_lock lock{mutex_};
+    signals_of_listener_.value_or(own_signals).apply_to_this_thread();
+    lock.unlock();
+    auto reason = announce_loss();
+    own_signals.apply_to_this_thread();
+    report_later(event::kind::lease_lost, std::move(reason));
+}
 
 // Triggers the lost() stop token, and returns the reason to report in the event.
 std::string lease::announce_loss() noexcept try {

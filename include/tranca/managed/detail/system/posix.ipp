@@ -62,12 +62,7 @@ void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watche
 
 bool may_be_destroyed_by_exit(const void*) noexcept { return is_exiting; }
 
-std::thread start_thread(std::function<void()> work) {
-    return start_thread_without_signals([work = std::move(work)] {
-        use_scheduling_of_main_thread();
-        work();
-    });
-}
+std::thread start_thread(std::function<void()> work) { return start_thread_without_signals(std::move(work)); }
 
 std::string make_private_directory(const std::string& prefix) {
     auto name = prefix + "XXXXXX";
