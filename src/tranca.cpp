@@ -12,6 +12,7 @@
 #include <tranca/detail/leases/guard_renewer.ipp>
 #include <tranca/detail/leases/holder_store.ipp>
 #include <tranca/detail/leases/lock_store.ipp>
+#include <tranca/detail/leases/lockable_state.ipp>
 #include <tranca/detail/leases/wait_policy.ipp>
 #include <tranca/detail/protocol/arguments.ipp>
 #include <tranca/detail/protocol/commands.ipp>

@@ -20,6 +20,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+class lockable_state;
+
 /// The default for the `stop` parameter of a wait.
 struct never_stop {
     [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
@@ -196,7 +198,7 @@ protected:
     /// @endcond
 
 private:
-    friend class lockable;
+    friend class detail::lockable_state;
 
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;

@@ -3,18 +3,14 @@
 /// @file
 /// An adapter for std::lock_guard, std::unique_lock and std::scoped_lock.
 
-#include <algorithm>
 #include <cassert>
 #include <chrono>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
-#include <thread>
 #include <type_traits>
 #include <utility>
 
 #include <tranca/acquirable.hpp>
-#include <tranca/detail/util/strings.hpp>
+#include <tranca/detail/leases/lockable_state.hpp>
 #include <tranca/renewing_guard.hpp>
 
 namespace tranca {
@@ -41,6 +37,9 @@ class counting_semaphore;
 ///
 /// Because leases are renewed, **nested guards in opposite orders deadlock forever**. One std::scoped_lock over all the
 /// adapters avoids that, but under contention it is many times slower than a multi_lock.
+///
+/// A forked child starts afresh, without the hold of its parent. It must not unlock that hold once it has locked the
+/// adapter itself. With libc++, std::condition_variable_any terminates the program if relocking throws.
 class lockable {
 public:
     /// Wraps a lock, without contacting Redis.
@@ -48,11 +47,18 @@ public:
     /// @param primitive Any lock. Semaphores do not compile, because taking turns would limit them to one holder.
     /// @throws error with errc::invalid_argument if a renewing_guard cannot use the lock's connection.
     template <class Lock, class = std::enable_if_t<std::is_base_of_v<acquirable, Lock>>>
-    explicit lockable(Lock primitive) : lock_(std::make_unique<Lock>(std::move(primitive))) {
+    explicit lockable(Lock primitive) {
         static_assert(!std::is_base_of_v<counting_semaphore, Lock>,
                       "a semaphore has several holders, so use its guard");
-        detail::guard_renewer::require_thread_safe(lock_->store());
+        state_ = new detail::lockable_state{std::make_unique<Lock>(std::move(primitive))};
     }
+
+    lockable(const lockable&) = delete;
+    lockable& operator=(const lockable&) = delete;
+
+    /// Releases the lock if the calling thread has locked it. Because exit() destroys a static adapter while other threads
+    /// may be using it, those may finish their calls and unlock, and the lease of such a thread is left to expire.
+    ~lockable() { detail::lockable_state::dispose(state_); }
 
     /// Waits for as long as the lock is busy.
     /// @throws error as acquirable::acquire() does.
@@ -76,51 +82,31 @@ public:
     /// @throws error as acquirable::try_acquire_until() does.
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> deadline) {
-        if (!take_turn(detail::time_left_until(deadline))) return false;
+        auto& state = *state_;  // exit() may destroy this object during the wait.
+        const bool has_turn = state.take_turn(detail::time_left_until(deadline));
+        if (!has_turn) return false;
         try {
-            held_ = renewing_guard{lock_->try_acquire_until(deadline)};
+            renewing_guard held{state.primitive().try_acquire_until(deadline)};
+            const bool is_held = !held.empty();
+            if (is_held) state.keep(std::move(held));
+            else state.end_turn();
+            return is_held;
         } catch (...) {
-            unlock();
+            state.end_turn();
             throw;
         }
-        const bool is_held = !held_.empty();
-        if (!is_held) unlock();
-        return is_held;
     }
 
     /// Releases the lock, which the caller must hold, as the destructor of a guard does, so a failure or a lost lease is not reported.
-    void unlock() noexcept {
-        held_ = {};
-        const std::lock_guard lock{mutex_};
-        turn_ = {};
-        turn_ended_.notify_one();
-    }
+    void unlock() noexcept { state_->end_turn(); }
 
-    /// Checks without a round trip that the calling thread holds the lock, and that its lease has not ended.
+    /// Checks without a round trip that the calling thread has locked the adapter, and that its lease has not ended.
     /// std::unique_lock::owns_lock() cannot tell, and stays true after a loss.
-    /// @throws lease_lost if the check fails.
-    void require() const {
-        const std::lock_guard lock{mutex_};
-        if (turn_ == std::this_thread::get_id() && held_) return;
-        throw lease_lost("this thread does not hold \"" + detail::printable(lock_->store().description()) +
-                         "\" or has lost it");
-    }
+    /// @throws lease_lost if the check fails, as it does on a thread that has only been handed a std::unique_lock.
+    void require() const { state_->require(); }
 
 private:
-    // This does the work of a std::timed_mutex, which cannot tell require() who its owner is.
-    [[nodiscard]] bool take_turn(milliseconds wait) {
-        const auto timeout = std::clamp(wait, milliseconds::zero(), detail::longest_duration);
-        std::unique_lock lock{mutex_};
-        const bool is_free = turn_ended_.wait_for(lock, timeout, [this] { return turn_ == std::thread::id{}; });
-        if (is_free) turn_ = std::this_thread::get_id();
-        return is_free;
-    }
-
-    const std::unique_ptr<const acquirable> lock_;
-    mutable std::mutex mutex_;  // Protects turn_.
-    std::condition_variable turn_ended_;
-    std::thread::id turn_;  // The thread that holds the lock or is acquiring it, and has held_ to itself.
-    renewing_guard held_;
+    detail::lockable_state* state_;
 };
 
 }  // namespace TRANCA_ABI

@@ -17,6 +17,9 @@
 
 namespace tranca {
 inline namespace TRANCA_ABI {
+namespace detail {
+class lockable_state;
+}
 
 struct renewal_options {
     /// The time from the guard's creation after which nothing renews the lease automatically, so that a hung job loses
@@ -135,6 +138,8 @@ public:
     [[nodiscard]] std::string detach() { return is_usable() ? renewer_->give_up().detach() : ""; }
 
 private:
+    friend class detail::lockable_state;
+
     struct delete_unless_inherited {
         void operator()(detail::guard_renewer* finished) const noexcept {
             if (!finished->is_inherited()) delete finished;

@@ -109,5 +109,84 @@ TEST_F(Lockable, RejectsAConnectionThatCannotRenewBeforeSendingAnything) {
     EXPECT_THAT(proxy.commands(), IsEmpty());
 }
 
+TEST_F(Lockable, MayBeUnlockedByAWorkerWhileItsLockerWaitsAgain) {
+    std::unique_lock first{thing};
+    const auto worker = call_after(100ms, [&] { first.unlock(); });
+    const std::lock_guard second{thing};
+    EXPECT_NO_THROW(thing.require());
+}
+
+TEST_F(Lockable, StartsAfreshInAForkedChild) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    std::unique_lock held{thing};
+    child_process child{[&] {
+        EXPECT_THROW(thing.require(), lease_lost);
+        EXPECT_FALSE(thing.try_lock());
+        redis.command("SET", "tried", 1);
+        EXPECT_TRUE(thing.try_lock_for(generous_timeout));
+    }};
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return raw.exists("tried") == 1; }));
+    held.unlock();
+    EXPECT_EQ(child.wait(1min), exited(0));
+}
+
+class StaticLockable : public Lockable {
+protected:
+    /// Runs `before` in a child, which then destroys the adapter by calling exit(), and lives on for `lingering`.
+    template <class Before>
+    [[nodiscard]] child_process exit_after(Before before, milliseconds lingering = 0ms) {
+        return child_process{[&] {
+            static const auto duration = lingering;
+            std::atexit([] {
+                std::this_thread::sleep_for(duration);
+                ::_exit(0);  // Spares the static objects that belong to the parent.
+            });
+            static lockable adapter{px_lock{redis, "thing", {3s}}};
+            before(adapter);
+            std::this_thread::sleep_for(200ms);
+            std::exit(1);
+        }};
+    }
+
+    static void work_in_background(lockable& adapter) {
+        std::thread{[&adapter] {
+            const std::lock_guard held{adapter};
+            std::this_thread::sleep_for(1s);
+            adapter.require();
+            std::this_thread::sleep_for(1h);
+        }}.detach();
+    }
+};
+
+TEST_F(StaticLockable, IsReleasedByItsExitingHolderAlthoughAThreadWaits) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const auto lock_with_a_waiter = [](lockable& adapter) {
+        adapter.lock();
+        work_in_background(adapter);
+    };
+    EXPECT_EQ(exit_after(lock_with_a_waiter, 100ms).wait(generous_timeout), exited(0));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(StaticLockable, LetsTheProcessEndWhileThreadsWaitForAnotherOne) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const auto elsewhere = rival.acquire();
+    const auto start_waiters = [](lockable& adapter) {
+        work_in_background(adapter);
+        work_in_background(adapter);
+    };
+    EXPECT_EQ(exit_after(start_waiters, 100ms).wait(generous_timeout), exited(0));
+}
+
+TEST_F(StaticLockable, LeavesTheLeaseOfAWorkingThreadToExpire) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    auto child = exit_after(work_in_background, 1h);
+    const auto is_locked = [&] { return raw.exists("lock:thing") == 1; };
+    ASSERT_TRUE(eventually(generous_timeout, is_locked));
+    EXPECT_TRUE(throughout(2s, is_locked));
+    EXPECT_TRUE(eventually(generous_timeout, std::not_fn(is_locked)));
+    EXPECT_TRUE(child.running());
+}
+
 }  // namespace
 }  // namespace tranca::testing

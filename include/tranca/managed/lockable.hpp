@@ -55,6 +55,10 @@ public:
     lockable(const lockable&) = delete;
     lockable& operator=(const lockable&) = delete;
 
+    /// Releases the locks that the calling thread has taken. Those of other threads are left to expire, because exit()
+    /// destroys a static adapter while they may still be working.
+    ~lockable();
+
     /// Waits without a deadline until the lock is acquired.
     /// @throws error as acquirable::acquire() does.
     void lock() { keep(exclusive_.acquire(), mode::exclusive); }

@@ -132,6 +132,14 @@ TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     EXPECT_EQ(holders_of("other"), 0);
 }
 
+TEST_P(Lockable, DestructorLeavesTheLockOfAnotherThreadToExpire) {
+    {
+        lockable left{make({.name = "other"})};
+        std::thread{[&] { left.lock(); }}.join();
+    }
+    EXPECT_EQ(holders_of("other"), 1);
+}
+
 TEST_P(Lockable, WorksInAScopedLockWithAnotherLockable) {
     lockable other{make({.name = "other"})};
     {

@@ -98,6 +98,9 @@ public:
         return result;
     }
 
+    /// Lets the lease run out, as after max_hold. Never blocks.
+    void stop_renewing() noexcept { is_stopped_ = true; }
+
     /// Ends the lease and waits for the threads. Returns the guard, which the caller then has to itself.
     guard& give_up() noexcept;
 
@@ -158,6 +161,7 @@ private:
     const milliseconds max_hold_;
     std::function<void(const error&)> on_lost_;
     mutable published_lease lease_;
+    std::atomic<bool> is_stopped_{false};
     std::atomic<bool> is_committing_{false};
     std::atomic<bool> is_given_up_;  // The application has ended the lease, so its end is no loss.
 

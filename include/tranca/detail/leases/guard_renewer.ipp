@@ -83,7 +83,7 @@ TRANCA_INLINE void guard_renewer::renew_while_valid() {
 }
 
 TRANCA_INLINE void guard_renewer::renew_if_due() noexcept {
-    if (time_until_renewal().count() > 0 || is_past_max_hold()) return;
+    if (time_until_renewal().count() > 0 || is_stopped_ || is_past_max_hold()) return;
     try {
         renew();
     } catch (...) {

@@ -36,6 +36,16 @@ void back_off_if_livelocked() {
 
 }  // namespace
 
+lockable::~lockable() {
+    std::vector<holder> remaining;
+    {
+        const detail::fork_safe_lock lock{mutex_};
+        remaining.swap(holders_);
+    }
+    for (auto& each : remaining)
+        if (each.thread != this_thread_number()) each.held.abandon();
+}
+
 bool lockable::try_lock() {
     const auto begun = clock::now();
     const bool is_locked = keep(exclusive_.try_acquire(), mode::exclusive);

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/util/process_local.hpp>
+#include <tranca/renewing_guard.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The lock of a lockable, and the threads that take turns on it. This does the work of a std::timed_mutex, which cannot
+/// tell require() who its owner is. All members are thread-safe.
+class lockable_state {
+public:
+    /// Throws errc::invalid_argument if a renewing_guard cannot use the lock's connection.
+    explicit lockable_state(std::unique_ptr<const acquirable> lock);
+
+    /// Deletes the state, or leaks it if other threads hold the lock or wait for it.
+    static void dispose(lockable_state* state) noexcept;
+
+    [[nodiscard]] const acquirable& primitive() const noexcept { return *lock_; }
+
+    /// Waits until no other thread holds the lock or is acquiring it, and returns false after the timeout.
+    [[nodiscard]] bool take_turn(milliseconds timeout);
+
+    /// Stores the guard of the current turn.
+    void keep(renewing_guard held) noexcept;
+
+    /// Releases that guard, if there is one, and lets the next thread take its turn.
+    void end_turn() noexcept;
+
+    void require();
+
+private:
+    struct turns {
+        std::mutex mutex;  // Never held during a request.
+        std::condition_variable ended;
+        int waiting = 0;
+        std::thread::id owner;  // The thread that holds the lock or is acquiring it.
+        renewing_guard held;
+    };
+
+    const std::unique_ptr<const acquirable> lock_;
+    process_local<turns> turns_;
+    lockable_state* next_leaked_ = nullptr;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/leases/lockable_state.ipp>
+#endif

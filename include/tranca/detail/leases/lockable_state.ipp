@@ -1,0 +1,73 @@
+#pragma once
+
+#include <tranca/detail/leases/lockable_state.hpp>
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include <tranca/detail/util/strings.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> lock) : lock_(std::move(lock)) {
+    guard_renewer::require_thread_safe(lock_->store());
+}
+
+// If this thread holds the lock, its turn does not end, so that no waiter starts to work during exit().
+TRANCA_INLINE void lockable_state::dispose(lockable_state* state) noexcept {
+    auto& shared = state->turns_.get();
+    renewing_guard released_on_return;
+    std::unique_lock lock{shared.mutex};
+    const bool is_own_turn = shared.owner == std::this_thread::get_id();
+    const bool is_foreign_turn = !is_own_turn && shared.owner != std::thread::id{};
+    const bool is_in_use = is_foreign_turn || shared.waiting > 0;
+    if (is_own_turn) released_on_return = std::move(shared.held);
+    if (!shared.held.empty()) shared.held.renewer_->stop_renewing();
+    lock.unlock();
+
+    static std::atomic<lockable_state*> leaked{nullptr};  // The list keeps leak detectors quiet.
+    if (is_in_use) state->next_leaked_ = leaked.exchange(state);
+    else delete state;
+}
+
+TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
+    auto& shared = turns_.get();
+    const auto wait = std::clamp(timeout, milliseconds::zero(), longest_duration);
+    std::unique_lock lock{shared.mutex};
+    ++shared.waiting;
+    const bool is_free = shared.ended.wait_for(lock, wait, [&] { return shared.owner == std::thread::id{}; });
+    --shared.waiting;
+    if (is_free) shared.owner = std::this_thread::get_id();
+    return is_free;
+}
+
+TRANCA_INLINE void lockable_state::keep(renewing_guard held) noexcept {
+    auto& shared = turns_.get();
+    const std::lock_guard lock{shared.mutex};
+    shared.held = std::move(held);
+}
+
+TRANCA_INLINE void lockable_state::end_turn() noexcept {
+    auto& shared = turns_.get();
+    std::unique_lock lock{shared.mutex};
+    renewing_guard held = std::move(shared.held);
+    lock.unlock();
+    held = {};
+    lock.lock();
+    shared.owner = {};
+    shared.ended.notify_one();
+}
+
+TRANCA_INLINE void lockable_state::require() {
+    auto& shared = turns_.get();
+    const std::lock_guard lock{shared.mutex};
+    if (shared.owner == std::this_thread::get_id() && shared.held) return;
+    throw lease_lost("this thread does not hold \"" + printable(lock_->store().description()) + "\" or has lost it");
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
