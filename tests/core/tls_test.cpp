@@ -108,7 +108,7 @@ TEST_F(Tls, RejectsAnUntrustedServerBeforeSendingThePassword) {
     expect_rejection(url_for(server.tls(), "&server_name=127.0.0.2"), "server_name=");
     expect_rejection(url_for(server.tls(), "&ca_file=" + certificates().unrelated_ca().string()), "ca_file=");
     expect_rejection(url_for(server.tls(), "&ca_file="), "ca_file=");
-    expect_rejection(url_for(server.tls(), "&ca_file=/missing"), "cannot be read");
+    expect_rejection(url_for(server.tls(), "&ca_file=/missing"), "cannot be read: No such file");
     EXPECT_EQ(raw.calls("auth"), logins);
 }
 
@@ -209,6 +209,19 @@ TEST_F(Tls, ReadsItsCertificatesAgainWhenItReconnects) {
     EXPECT_TRUE(fails_with(errc::tls_failed, [&] { redis.connect(); }));
     trust(certificates().ca());
     redis.connect();
+}
+
+TEST_F(Tls, KeepsItsSettingsWhileItsFilesCannotBeRead) {
+    const temporary_directory directory;
+    const auto trusted = directory.path() / "ca.pem";
+    std::filesystem::copy_file(certificates().ca(), trusted);
+    auto held = px_lock{connection{url_for(server.tls(), "&ca_file=" + trusted.string())}, "thing"}.acquire();
+    std::filesystem::remove(trusted);
+    kill_connections(server);
+    EXPECT_TRUE(held.extend());
+    std::ofstream{trusted} << "-----BEGIN CERTIFICATE-----\n";
+    kill_connections(server);
+    EXPECT_TRUE(held.extend());
 }
 
 TEST_F(Tls, GivesAForkedChildItsOwnSession) {

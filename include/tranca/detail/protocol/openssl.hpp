@@ -6,9 +6,13 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <cstdlib>
 #include <memory>
 #include <string>
+#include <system_error>
+#include <vector>
 
+#include <tranca/detail/system/file_version.hpp>
 #include <tranca/error.hpp>
 #include <tranca/tls_options.hpp>
 
@@ -33,8 +37,10 @@ inline void initialize(const std::string& server) {
 
 /// Describes this thread's oldest error, and clears all of them.
 [[nodiscard]] inline std::string take_error() {
-    const char* const reason = ::ERR_reason_error_string(::ERR_peek_error());
+    const auto code = ::ERR_peek_error();
     ::ERR_clear_error();
+    if (ERR_GET_LIB(code) == ERR_LIB_SYS) return std::generic_category().message(ERR_GET_REASON(code));
+    const char* const reason = ::ERR_reason_error_string(code);
     return reason == nullptr ? "unknown reason" : reason;
 }
 
@@ -81,6 +87,50 @@ inline void initialize(const std::string& server) {
     if (!is_set) fail(server, "the name of the server cannot be checked: " + take_error());
     return session;
 }
+
+/// Returns the paths that make_context() may read.
+[[nodiscard]] inline std::vector<std::string> files_of(const tls_options& tls) {
+    const char* const chosen_file = std::getenv(::X509_get_default_cert_file_env());
+    const auto* const system_file = chosen_file != nullptr ? chosen_file : ::X509_get_default_cert_file();
+    return {tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key, system_file};
+}
+
+/// A context that is loaded again when its files have changed. If that fails, the previous one stays in use, because a
+/// rotation may be half complete, or the process may have changed its directory. Calls must not overlap.
+class reloading_context {
+public:
+    [[nodiscard]] session_ptr new_session(const tls_options& tls, const std::string& host, const std::string& server) {
+        try {
+            if (needs_loading(tls)) load(tls, server);
+        } catch (const error&) {
+            if (!context_) throw;
+        }
+        return make_session(*context_, tls.server_name.empty() ? host : tls.server_name, server);
+    }
+
+private:
+    [[nodiscard]] static std::string version_of(const tls_options& tls) {
+        std::string version;
+        for (const auto& path : files_of(tls))
+            version += os::file_version(path) + ';';
+        return version;
+    }
+
+    // OpenSSL reads a directory on demand, so loading one that is missing would succeed, and trust nobody.
+    [[nodiscard]] bool needs_loading(const tls_options& tls) const {
+        const bool lacks_directory = !tls.ca_directory.empty() && os::file_version(tls.ca_directory).empty();
+        return !context_ || (version_of(tls) != version_ && !lacks_directory);
+    }
+
+    void load(const tls_options& tls, const std::string& server) {
+        auto version = version_of(tls);
+        context_ = make_context(tls, server);
+        version_ = std::move(version);
+    }
+
+    context_ptr context_{nullptr, &::SSL_CTX_free};
+    std::string version_;
+};
 
 /// Explains why a handshake has failed, and clears this thread's errors.
 [[nodiscard]] inline std::string handshake_error(const SSL& session) {

@@ -118,7 +118,7 @@ public:
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
         ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
-        if (options.tls) secure(*context_, is_addition, [&] { handshake(*context_, options, true); });
+        if (options.tls) secure(*context_, [&] { handshake(*context_, options, true); });
         else handshake(*context_, options, is_addition);
     }
 

@@ -27,9 +27,9 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
-/// Starts TLS on a context, calls `log_in`, which must make a round trip, and throws if either fails. The certificates are
-/// read again unless `is_addition` says that other contexts are open. Calls must not overlap.
-using tls_connector = std::function<void(redisContext&, bool is_addition, const std::function<void()>& log_in)>;
+/// Starts TLS on a context, calls `log_in`, which must make a round trip, and throws if either fails. Calls must not
+/// overlap.
+using tls_connector = std::function<void(redisContext&, const std::function<void()>& log_in)>;
 
 #ifdef TRANCA_HAS_HIREDIS_SSL
 
@@ -67,13 +67,11 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
 }
 
 [[nodiscard]] inline tls_connector make_tls_connector(const connection_options& options, const std::string& server) {
-    const auto name = options.tls->server_name.empty() ? options.host : options.tls->server_name;
-    std::shared_ptr<SSL_CTX> settings;
-    return [=](redisContext& context, bool is_addition, const std::function<void()>& log_in) mutable {
+    const auto settings = std::make_shared<openssl::reloading_context>();
+    return [=](redisContext& context, const std::function<void()>& log_in) {
         const os::sigpipe_guard no_sigpipe{context.fd};
         openssl::initialize(server);
-        if (!is_addition) settings = openssl::make_context(*options.tls, server);
-        auto new_session = openssl::make_session(*settings, name, server);
+        auto new_session = settings->new_session(*options.tls, options.host, server);
 #ifdef SSL_OP_IGNORE_UNEXPECTED_EOF  // Otherwise, OpenSSL 3 reports a closed connection as a failure of TLS.
         ::SSL_set_options(new_session.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
 #endif

@@ -3,58 +3,29 @@
 #if defined(TRANCA_WITH_TLS) && TRANCA_WITH_TLS
 
 #include <array>
-#include <cstdlib>
 #include <map>
 #include <mutex>
 #include <utility>
 #include <vector>
 
 #include <tranca/detail/protocol/openssl.hpp>
-#include <tranca/detail/system/file_version.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
 namespace {
 
-// Returns a string that changes when any of the files is modified or replaced.
-std::string version_of(const std::vector<std::string>& paths) {
-    std::string version;
-    for (const auto& path : paths)
-        version += os::file_version(path) + ';';
-    return version;
-}
-
-std::vector<std::string> files_of(const tls_options& tls) {
-    const char* const chosen_file = std::getenv(::X509_get_default_cert_file_env());
-    const auto system_file = chosen_file != nullptr ? chosen_file : ::X509_get_default_cert_file();
-    return {tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key, system_file};
-}
-
 // Loading the system's CA certificates takes about 60 ms, so connections that use the same files share one context.
 class context_cache {
 public:
     openssl::session_ptr new_session(const endpoint& where) {
-        const auto files = files_of(where.tls);
-        const auto version = version_of(files);
         const std::lock_guard lock{mutex_};
-        auto& cached = contexts_[{files, where.tls.verify}];
-        try {
-            if (cached.version != version) cached = {openssl::make_context(where.tls, where.printable()), version};
-        } catch (const error&) {
-            if (!cached.context) throw;  // Otherwise keep the old context, as a rotation may be half complete.
-        }
-        const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
-        return openssl::make_session(*cached.context, name, where.printable());
+        auto& shared = contexts_[{openssl::files_of(where.tls), where.tls.verify}];
+        return shared.new_session(where.tls, where.host, where.printable());
     }
 
 private:
-    struct entry {
-        openssl::context_ptr context{nullptr, &::SSL_CTX_free};
-        std::string version{};
-    };
-
     std::mutex mutex_;
-    std::map<std::pair<std::vector<std::string>, bool>, entry> contexts_;
+    std::map<std::pair<std::vector<std::string>, bool>, openssl::reloading_context> contexts_;
 };
 
 openssl::session_ptr session_for(const endpoint& where) {
