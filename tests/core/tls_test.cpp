@@ -58,6 +58,19 @@ protected:
         return failure;
     }
 
+    /// Returns a function with which an application would open its own contexts.
+    [[nodiscard]] static connection::context_factory opener_for(const address& where) {
+        const std::shared_ptr<redisSSLContext> settings{
+            ::redisCreateSSLContext(certificates().ca().c_str(), nullptr, nullptr, nullptr, nullptr, nullptr),
+            ::redisFreeSSLContext};
+        return [=] {
+            auto context = plain_context(where);
+            EXPECT_EQ(::redisInitiateSSLWithContext(context.get(), settings.get()), REDIS_OK);
+            ::freeReplyObject(::redisCommand(context.get(), "AUTH s3cret"));
+            return context.release();
+        };
+    }
+
     redis_server server;
     raw_client raw = server.raw();
 };
@@ -241,19 +254,24 @@ TEST_F(Tls, ReconnectsToReleaseAStaticGuardAtExit) {
 }
 
 TEST_F(Tls, WorksOnTheContextsOfAFactoryOrPool) {
-    const std::shared_ptr<redisSSLContext> settings{
-        ::redisCreateSSLContext(certificates().ca().c_str(), nullptr, nullptr, nullptr, nullptr, nullptr),
-        ::redisFreeSSLContext};
-    const auto open = [&] {
-        auto context = plain_context(server.tls());
-        EXPECT_EQ(::redisInitiateSSLWithContext(context.get(), settings.get()), REDIS_OK);
-        ::freeReplyObject(::redisCommand(context.get(), "AUTH s3cret"));
-        return context.release();
-    };
+    const auto open = opener_for(server.tls());
     context_pool pool{open, 1};
     connection from_factory{open}, pooled{pool.adapter()};
     for (auto* const through : {&from_factory, &pooled})
         EXPECT_EQ(px_lock(*through, "thing").acquire().release(), release_result::released);
+}
+
+TEST_F(Tls, NoticesBeforeACommitThatAProxyHasEndedTlsButKeptItsSocketOpen) {
+    tcp_proxy proxy{server.tls()};
+    proxy.hide_closes();
+    const auto open = opener_for(proxy.where());
+    context_pool pool{open, 1};
+    for (const auto& redis : {connection{url_for(proxy.where())}, connection{open}, connection{pool.adapter()}}) {
+        auto held = px_lock{redis, "thing"}.acquire();
+        kill_connections(server);
+        std::this_thread::sleep_for(1s);
+        EXPECT_NO_THROW(held.commit({{"INCR", "done"}}));
+    }
 }
 
 class MutualTls : public Tls {

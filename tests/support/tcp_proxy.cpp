@@ -133,6 +133,10 @@ void tcp_proxy::reset_connections() {
     });
 }
 
+void tcp_proxy::hide_closes() {
+    thread_.run([&] { faults_.hides_closes = true; });
+}
+
 void tcp_proxy::disconnect_after(std::size_t bytes, direction flow, ending how) {
     thread_.run([&] { faults_.limits.push_back({flow, bytes, how}); });
 }
@@ -391,6 +395,7 @@ void tcp_proxy::pump(link& connection, direction flow) {
     if (lane.shut) lane.outgoing.clear();
     if (!lane.outgoing.empty() && lane.next_send <= now) send(connection, flow);
     if (!connection.client || !lane.ended || !lane.empty()) return;
+    if (flow == direction::to_client && faults_.hides_closes) return;
     // A close by the server ends the connection. A close by the client is forwarded as a half-close, because its last
     // request may still be in flight.
     if (flow == direction::to_client || responder_) connection.end(lane.broken ? ending::reset : ending::close);

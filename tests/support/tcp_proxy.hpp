@@ -70,6 +70,9 @@ public:
     // Stops forwarding in both directions for all current and future connections from this IPv4 address.
     void black_hole_from(const std::string& host);
 
+    // Forwards the data, but not that the server has closed a connection, as stunnel does after it has ended TLS.
+    void hide_closes();
+
     // Resets both sides of all open connections, which discards the data in flight.
     void reset_connections();
     // Forwards `bytes` more bytes in this direction, and then ends the connection that carried the last one.
@@ -137,6 +140,7 @@ private:
         std::deque<byte_limit> limits;  // Only the first limit for each direction is active.
         std::optional<rate_limit> fragments;
         std::optional<rate_limit> throttle;
+        bool hides_closes{false};
     };
 
     // Only the proxy's thread calls these functions and changes the members.

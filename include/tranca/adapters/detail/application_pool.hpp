@@ -75,11 +75,26 @@ private:
         for (;;) {
             auto context = borrow();
             const bool has_failed = context->err != 0;
-            if (!has_failed && !os::is_closed_by_peer(context->fd)) return context;
+            const bool is_usable = !has_failed && is_open(*context);
+            if (is_usable) return context;
             const std::string problem = has_failed ? context->errstr : "the server has closed its contexts";
             const bool may_go_on = skipped.add(*context);
             hiredis::invalidate(*context);
             if (!may_go_on) throw error(errc::connect_failed, "the connection pool: " + problem);
+        }
+    }
+
+    // Unread input is either harmless, such as a TLS session ticket, or comes from a proxy that has ended TLS and keeps
+    // its socket open. An empty request tells them apart.
+    [[nodiscard]] static bool is_open(redisContext& context) {
+        if (!os::wait_until_readable(context.fd, os::poll_timeout::zero())) return true;
+        if (os::is_closed_by_peer(context.fd)) return false;
+        try {
+            static_cast<void>(hiredis::lent_round_trip(context, {}, {}));
+            return true;
+        } catch (const error& failure) {
+            if (failure.reason() == errc::connection_lost) return false;
+            throw with_effect(failure, effect::none);
         }
     }
 

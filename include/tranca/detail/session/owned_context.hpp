@@ -144,8 +144,12 @@ public:
     }
 
     [[nodiscard]] bool has_failed() const noexcept { return context_->err != 0; }
-    [[nodiscard]] bool is_closed_by_peer() const noexcept { return os::is_closed_by_peer(context_->fd); }
     [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
+
+    /// Any input after a complete round trip counts as a close, because a proxy may end TLS and keep its socket open.
+    [[nodiscard]] bool is_closed_by_peer() const noexcept {
+        return os::wait_until_readable(context_->fd, os::poll_timeout::zero());
+    }
 
     /// Returns the server's address, which is empty for a Unix socket or a factory.
     [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
