@@ -166,6 +166,18 @@ TEST_F(Connection, StaysUsableAfterErrorReplies) {
     EXPECT_EQ(element.text(), "x");
 }
 
+TEST_F(Connection, RejectsAReplyThatWouldExhaustTheStackOrTheHeap) {
+    std::string nested;
+    for (int depth = 0; depth < 400'000; ++depth)
+        nested += "*1\r\n";
+    for (const auto& bytes : {nested + ":1\r\n", "*100000000\r\n"s}) {
+        const fake_server faulty{always(bytes)};
+        const connection from_factory{[&] { return plain_context(faulty.where()).release(); }};
+        for (const auto& own : {connection{faulty.url()}, from_factory})
+            EXPECT_TRUE(fails_with(errc::protocol, [&] { return own.command("GET", "a"); }));
+    }
+}
+
 TEST_F(Connection, ReconnectsAfterItsServerWasDemoted) {
     const auto replica = demoted(server);
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));

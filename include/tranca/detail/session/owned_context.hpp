@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <tranca/detail/protocol/array_limits.hpp>
 #include <tranca/detail/session/tcp_connect.hpp>
 #include <tranca/detail/session/tls_connect.hpp>
 #include <tranca/options.hpp>
@@ -75,7 +76,7 @@ inline void handshake(redisContext& context, const connection_options& options, 
     }
 }
 
-/// Takes ownership of the context that `connect` returns, and sets its socket options.
+/// Takes ownership of the context that `connect` returns, and sets its limits and socket options.
 template <class Connect>
 [[nodiscard]] context_ptr adopt(const Connect& connect, const std::string& description) {
     constexpr std::chrono::seconds keepalive_idle{15}, keepalive_interval{5};
@@ -84,6 +85,7 @@ template <class Connect>
     require_usable(context.get(), description);
     if (os::is_standard_stream(context->fd))
         throw error(errc::connect_failed, description + ": the socket has the descriptor of a standard stream");
+    limit_arrays(*context->reader);
     os::close_on_exec(context->fd);
     if (!os::has_keepalive(context->fd)) os::enable_keepalive(context->fd, keepalive_idle, keepalive_interval);
     return context;

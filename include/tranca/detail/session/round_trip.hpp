@@ -135,7 +135,10 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
 [[nodiscard]] inline redisReply* take_buffered_reply(redisContext& context) {
     for (;;) {
         void* next = nullptr;
-        check(context, ::redisGetReplyFromReader(&context, &next));
+        const int status = ::redisGetReplyFromReader(&context, &next);
+        if (context.err == REDIS_ERR_OOM)
+            throw error(errc::protocol, "the reply is too long or too deeply nested", effect::in_doubt);
+        check(context, status);
 #if HIREDIS_MAJOR >= 1
         if (next != nullptr && static_cast<redisReply*>(next)->type == REDIS_REPLY_PUSH) {
             // A RESP3 push message answers no command, and belongs to the application.

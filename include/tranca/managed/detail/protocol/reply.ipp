@@ -2,7 +2,7 @@
 
 #include <tranca/managed/detail/protocol/reply_parser.hpp>
 
-#include <tranca/detail/protocol/hiredis.hpp>
+#include <tranca/detail/protocol/array_limits.hpp>
 
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
@@ -72,38 +72,9 @@ owned_reply parse_reply(std::string_view bytes) {
     return std::move(*parsed_reply);
 }
 
-namespace {
-
-constexpr std::size_t max_elements = std::size_t{1} << 24U;
-constexpr int max_array_depth = 32;
-
-// The default reply factories of hiredis.
-redisReplyObjectFunctions hiredis_functions{};
-
-// hiredis allocates memory for the announced length of an array, and frees nested arrays recursively. Without these
-// limits, a faulty server could exhaust the heap or the stack. `Count` depends on the hiredis version.
-template <class Count>
-void* make_bounded_array(const redisReadTask* task, Count elements) {
-    int depth = 0;
-    for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
-        ++depth;
-    // Only the two outer levels of a legitimate reply are long. Deeper ones get a lower limit, because freeing an
-    // array takes time for each announced element even if none arrived.
-    const auto limit = depth < 2 ? max_elements : max_elements / 16;
-    const bool is_allowed = depth < max_array_depth && static_cast<std::size_t>(elements) <= limit;
-    return is_allowed ? hiredis_functions.createArray(task, elements) : nullptr;
-}
-
-}  // namespace
-
 reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
     if (!reader_) throw std::bad_alloc{};
-    static auto reader_functions = [functions = *reader_->fn]() mutable {
-        hiredis_functions = functions;
-        functions.createArray = &make_bounded_array;
-        return functions;
-    }();
-    reader_->fn = &reader_functions;
+    limit_arrays(*reader_);
 }
 
 void reply_parser::feed(std::string_view bytes) {

@@ -1,0 +1,53 @@
+#pragma once
+
+// hiredis allocates memory for the announced length of an array, and frees nested arrays recursively. Without limits, a
+// faulty server could exhaust the heap or the stack.
+
+#include <cstddef>
+
+#include <tranca/detail/protocol/hiredis.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Returns the default reply factories of hiredis.
+[[nodiscard]] inline const redisReplyObjectFunctions& default_reply_functions() {
+    static const auto* const functions = [] {
+        auto* const reader = ::redisReaderCreate();
+        if (reader == nullptr) throw std::bad_alloc{};
+        const auto* const of_reader = reader->fn;
+        ::redisReaderFree(reader);
+        return of_reader;
+    }();
+    return *functions;
+}
+
+/// `Count` depends on the hiredis version.
+template <class Count>
+void* make_limited_array(const redisReadTask* task, Count elements) {
+    constexpr std::size_t max_elements = std::size_t{1} << 24U;
+    constexpr int max_depth = 32;
+    int depth = 0;
+    for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
+        ++depth;
+    // Only the two outer levels of a legitimate reply are long. Deeper ones get a lower limit, because freeing an
+    // array takes time for each announced element even if none arrived.
+    const auto limit = depth < 2 ? max_elements : max_elements / 16;
+    const bool is_allowed = depth < max_depth && static_cast<std::size_t>(elements) <= limit;
+    return is_allowed ? default_reply_functions().createArray(task, elements) : nullptr;
+}
+
+/// Makes the reader fail with REDIS_ERR_OOM on an array that is too long or too deeply nested.
+inline void limit_arrays(redisReader& reader) {
+    static auto limited = [] {
+        auto functions = default_reply_functions();
+        functions.createArray = &make_limited_array;
+        return functions;
+    }();
+    reader.fn = &limited;
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
