@@ -126,5 +126,21 @@ TEST_F(FencedLock, LeavesNoLockIfItCannotIssueAToken) {
     EXPECT_EQ(server.raw().calls("set"), 1) << "only the test itself has run SET";
 }
 
+TEST_F(FencedLock, ExplainsANameWithStrayBracesInACluster) {
+    redis_server node{{.arguments = {"--cluster-enabled", "yes"}}};
+    command_args add_slots{"CLUSTER", "ADDSLOTS"};
+    for (int slot = 0; slot < 16'384; ++slot)
+        add_slots.push_back(std::to_string(slot));
+    node.checked_command(add_slots);
+    const connection cluster{node.url()};
+    const auto is_up = [&] { return !thrown_by([&] { return fenced_lock{cluster, "{a}b"}.try_acquire(); }); };
+    ASSERT_TRUE(eventually(generous_timeout, is_up));
+    for (const auto* const name : {"a}b", "a{b", "a{}b"}) {
+        const auto acquire = [&](const connection& on) { return fenced_lock{on, name}.try_acquire(); };
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "braces", [&] { return acquire(cluster); })) << name;
+        EXPECT_FALSE(acquire(redis).empty()) << name;
+    }
+}
+
 }  // namespace
 }  // namespace tranca::testing

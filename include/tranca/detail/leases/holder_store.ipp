@@ -3,6 +3,7 @@
 #include <tranca/detail/leases/holder_store.hpp>
 
 #include <tranca/detail/leases/random_token.hpp>
+#include <tranca/detail/protocol/helper_key.hpp>
 #include <tranca/detail/protocol/lease_margin.hpp>
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/strings.hpp>
@@ -76,7 +77,13 @@ TRANCA_INLINE std::string holder_store::description() const {
 
 TRANCA_INLINE error holder_store::cannot(const std::string& verb, const error& cause) const {
     const auto outcome = cause.in_doubt() ? effect::in_doubt : effect::none;
-    return {cause.reason(), "cannot " + verb + " \"" + printable(description()) + "\": " + cause.text(), outcome};
+    const auto subject = "cannot " + verb + " \"" + printable(description()) + "\": ";
+    // A single server accepts such a name, so it cannot be rejected any earlier.
+    if (starts_with(cause.text(), "CROSSSLOT") && has_stray_braces(key))
+        return {errc::invalid_argument,
+                subject + "in a Cluster, the braces in a name must form a hash tag, as in \"{tag}rest\" (CROSSSLOT)",
+                outcome};
+    return {cause.reason(), subject + cause.text(), outcome};
 }
 
 // The scripts are so short that EVALSHA, which needs a fallback, would gain little.

@@ -21,6 +21,11 @@ namespace detail {
     return key_bytes.substr(open + 1, close - open - 1);
 }
 
+/// Returns whether a key has braces that form no hash tag, so that its helper keys may fall into another hash slot.
+[[nodiscard]] inline bool has_stray_braces(std::string_view key) noexcept {
+    return key.find_first_of("{}") != std::string_view::npos && hash_tag(key).size() == key.size();
+}
+
 /// Returns an auxiliary key of a primitive, such as lock:a:{lock:a}:queue or lock:{shop}:7:{shop}:queue. It is unique
 /// to the main key, has the same hash slot, and starts with the main key so that one ACL pattern covers both.
 [[nodiscard]] inline std::string helper_key(std::string_view main_key, std::string_view role) {

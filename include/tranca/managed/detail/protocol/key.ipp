@@ -27,8 +27,7 @@ key prefixed_key(std::string_view prefix, std::string_view name) {
 }
 
 void require_proper_hash_tag(std::string_view name) {
-    const bool has_braces = name.find_first_of("{}") != std::string_view::npos;
-    if (has_braces && hash_tag(name).size() == name.size())
+    if (has_stray_braces(name))
         detail::reject_argument(
             "the braces in the name {} do not form a hash tag: use them as in \"{{tag}}rest\" or not at all",
             printable(name));
