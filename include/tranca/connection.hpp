@@ -106,12 +106,14 @@ public:
     /// @throws error if the server is unavailable, or rejects the credentials or the database.
     void connect() const;
 
-    /// Runs one command, and never applies it twice.
+    /// Runs one command, and never applies it twice. A blocking command such as BLPOP occupies a context that a renewal
+    /// or release may need, so give it a connection of its own.
     ///
     /// @return the reply.
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
     ///     behind.
-    /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
+    /// @throws error for an error reply, or if the connection fails. It names the command but none of its values, and
+    ///     in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments) const;
 
     /// Runs a command that is written without braces, as in `command("INCRBY", key, 5)`.

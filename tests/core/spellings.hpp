@@ -66,6 +66,17 @@ void expect_each_command_spelling_to_work(Connection& redis) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command("GET", unset); }));
 }
 
+/// Checks the errors of command() and transaction() on a connection or a managed client.
+template <class Connection>
+void expect_errors_to_name_the_command_but_no_value(Connection& redis) {
+    const auto names_only = [](const char* name) { return AllOf(HasSubstr(name), Not(HasSubstr("s3cret"))); };
+    redis.command("SET", "text", "x");
+    EXPECT_THAT(error_of([&] { return redis.command("LPUSH", "text", "s3cret"); }).what(), names_only("LPUSH"));
+    EXPECT_THAT(error_of([&] { return redis.transaction({{"LPUSH", "text", "s3cret"}}); }).what(), names_only("LPUSH"));
+    EXPECT_THAT(error_of([&] { return redis.command("ACL", "SETUSER", "app", "<s3cret"); }).what(), names_only("ACL"));
+    EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
+}
+
 inline void expect_each_spelling_to_work(tranca::connection& redis) {
     expect_each_command_spelling_to_work(redis);
     EXPECT_EQ(redis.pipeline({{"INCR", "k"}}).at(0).integer(), 21);

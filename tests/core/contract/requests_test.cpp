@@ -81,6 +81,12 @@ TEST_P(Requests, CommitAListThatWasBuiltInALoop) {
 
 TEST_P(Requests, AcceptEachSpellingInCxx17) { expect_each_spelling_to_work(redis); }
 
+TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
+    expect_errors_to_name_the_command_but_no_value(redis);
+    server.sigkill();
+    EXPECT_THAT(error_of([&] { return redis.pipeline({{"GET", "a"}, {"INCR", "b"}}); }).what(), HasSubstr("GET, INCR"));
+}
+
 TEST_P(Requests, AreRejectedBeforeSendingIfTheyLeaveStateBehind) {
     redis.connect();
     proxy.forget_commands();

@@ -32,6 +32,11 @@ TEST_F(Vocabulary, ClientAcceptsEachSpellingOfACommand) {
     EXPECT_EQ(redis.command({"GET", key{"k"}}).text(), "20");
 }
 
+TEST_F(Vocabulary, ClientFailsWithTheNameOfTheCommandButNoValue) {
+    client managed_redis{server.url()};
+    expect_errors_to_name_the_command_but_no_value(managed_redis);
+}
+
 template <class Client>
 constexpr bool elects_for_two_names = requires(const Client& on) {
     elector{on, {"alice", "bob"}, "here"};

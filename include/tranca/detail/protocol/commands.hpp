@@ -3,6 +3,7 @@
 // What tranca needs to know about the application's Redis commands. A command must have at least its name.
 
 #include <functional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,6 +23,12 @@ using undo_command = std::function<arguments()>;
 [[nodiscard]] command_words words_of(const arguments& command);
 
 [[nodiscard]] std::vector<command_words> words_of(const command_list& commands);
+
+/// Throws errc::invalid_argument if the command is empty, or is written as one string in the style of redisCommand().
+void require_name(const command_words& command);
+
+/// Removes the values of `commands` from the text of an error, because Redis quotes some that it rejects.
+[[nodiscard]] std::string without_values(std::string text, const std::vector<command_words>& commands);
 
 /// Returns whether the command affects later commands on the same connection.
 [[nodiscard]] bool changes_state(const command_words& command);

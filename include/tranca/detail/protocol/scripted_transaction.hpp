@@ -21,7 +21,7 @@ namespace detail {
 /// after it has applied the earlier commands.
 inline void require_scriptable(const command_words& command) {
     constexpr std::size_t max_words = 7'900;  // Lua's unpack() is limited to just under 8,000 values.
-    if (command.empty() || command.front().empty()) throw error(errc::invalid_argument, "a command must not be empty");
+    require_name(command);
     const auto name = command.front();
     if (command.size() > max_words)
         throw error(errc::invalid_argument,

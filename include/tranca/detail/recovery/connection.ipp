@@ -12,7 +12,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 inline void require_stateless(const command_words& words) {
-    if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
+    require_name(words);
     if (!changes_state(words)) return;
     throw error(errc::invalid_argument,
                 std::string{words.front()} +
@@ -25,6 +25,15 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     for (const auto& each : words)
         require_stateless(each);
     return words;
+}
+
+/// Adds the names of the commands to the message of an error. Their arguments are left out, because they may be secret.
+[[nodiscard]] inline error cannot_run(const std::vector<command_words>& commands, const error& cause) {
+    std::string names;
+    for (const auto& each : commands)
+        names.append(names.empty() ? "" : ", ").append(each.front());
+    return {cause.reason(), "cannot run " + printable(names) + ": " + without_values(cause.text(), commands),
+            cause.in_doubt() ? effect::in_doubt : effect::none};
 }
 
 }  // namespace detail
@@ -43,19 +52,31 @@ TRANCA_INLINE void connection::connect() const { detail::hiredis::check_pong(pip
 TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) const {
     const auto words = detail::words_of(name_and_arguments);
     detail::require_stateless(words);
-    // A script may return TRYAGAIN itself, after it has written.
-    if (detail::runs_a_script(words.front())) return state_->redis->application_command(words);
-    return run([&] { return state_->redis->application_command(words); });
+    const auto request = [&] { return state_->redis->application_command(words); };
+    try {
+        // A script may return TRYAGAIN itself, after it has written.
+        return detail::runs_a_script(words.front()) ? request() : run(request);
+    } catch (const error& failure) {
+        throw detail::cannot_run({words}, failure);
+    }
 }
 
 TRANCA_INLINE reply connection::transaction(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
-    return run([&] { return state_->redis->transaction(words); });
+    try {
+        return run([&] { return state_->redis->transaction(words); });
+    } catch (const error& failure) {
+        throw detail::cannot_run(words, failure);
+    }
 }
 
 TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
-    return run([&] { return state_->redis->pipeline(words); });
+    try {
+        return run([&] { return state_->redis->pipeline(words); });
+    } catch (const error& failure) {
+        throw detail::cannot_run(words, failure);
+    }
 }
 
 }  // namespace TRANCA_ABI

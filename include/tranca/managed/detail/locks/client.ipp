@@ -33,6 +33,7 @@ client::~client() {
 // Rejects commands such as WATCH, which would silently have no effect because the next one may use another connection.
 static void add_stateless(detail::request& commands, const arguments& command) {
     const auto words = detail::words_of(command);
+    detail::require_name(words);
     commands.add_all(words);
     if (detail::changes_state(words))
         detail::reject_argument(
@@ -49,10 +50,12 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
     // An error inside the reply to EXEC comes from Redis itself, whatever its wording.
     const auto failed = std::ranges::find_if(replies, &detail::owned_reply::is_error);
     const auto text = failed == replies.end() ? std::string_view{} : failed->text();
-    const auto name = detail::split_commands(commands).front().front();
-    const bool is_partial =
-        detail::is_transaction(commands) ? detail::has_partly_run(replies) : detail::has_script_started(name, text);
-    throw detail::in_doubt_if(detail::for_application(*failure, text), is_partial);
+    const auto words = detail::split_commands(commands);
+    const bool is_partial = detail::is_transaction(commands) ? detail::has_partly_run(replies)
+                                                             : detail::has_script_started(words.front().front(), text);
+    const auto cause = detail::for_application(*failure, text);
+    const error redacted{cause.reason(), detail::without_values(cause.text(), words)};
+    throw detail::in_doubt_if(redacted, cause.in_doubt() || is_partial);
 }
 
 reply client::command(const arguments& name_and_arguments) {
