@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 
 // Placeholders for the application's own code.
 void do_work(const auto&...) {}
+int read_from_storage(const auto&...) { return 0; }
 void write_to_storage(const auto&...) {}
 
 struct snippet_context {

@@ -21,8 +21,12 @@ inline namespace TRANCA_ABI {
 /// @code
 /// const tranca::fenced_lock invoices{connection, "invoices", {30s}};
 /// const auto held = invoices.acquire();
-/// write_to_storage(held.fence().value());
+/// const auto token = held.fence().value();
+/// const auto last = read_from_storage(token);  // The storage records the token, which shuts out earlier holders.
+/// write_to_storage(token, last + 1);           // It rejects a token below the largest that it has recorded.
 /// @endcode
+///
+/// **The read must record the token too.** Otherwise, a former holder can still write between it and the write.
 ///
 /// It excludes a px_lock or managed::mutex of the same name, and its tokens are in sequence with those of the mutex.
 /// They follow the server's clock, so they keep increasing after a loss of data unless that clock was set back.
