@@ -42,10 +42,10 @@ namespace detail {
 inline void require_matching_hiredis(int header_version) {
     static const bool is_version_1 = is_linked_with_hiredis_1();
     if (is_version_1 == (header_version >= 1)) return;
-    throw error(errc::invalid_argument, "this program was compiled with the header of hiredis " +
-                                            std::to_string(header_version) +
-                                            ".x, but is linked with another version; add the directory of that "
-                                            "version's hiredis.h to the include path");
+    throw error(errc::invalid_argument,
+                "this program was compiled with the header of hiredis " + std::to_string(header_version) +
+                    ".x, but is linked with another version; take both from one prefix, with -I<prefix>/include "
+                    "-L<prefix>/lib -Wl,-rpath,<prefix>/lib or CMake's -DHIREDIS_ROOT=<prefix>");
 }
 
 }  // namespace detail

@@ -93,10 +93,11 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
 inline void clear_tls_errors() noexcept {}
 
 [[nodiscard]] inline tls_connector make_tls_connector(const connection_options&, const std::string& server) {
-    throw error(errc::tls_failed,
-                server +
-                    ": this build has no TLS; install hiredis 1.x with hiredis_ssl and OpenSSL, and run "
-                    "CMake again or add -DTRANCA_WITH_TLS=1 -lhiredis_ssl -lssl -lcrypto");
+    throw error(
+        errc::tls_failed,
+        server +
+            ": this build has no TLS, which needs OpenSSL and hiredis 1.x with hiredis_ssl; run CMake with "
+            "-DHIREDIS_ROOT=<its prefix>, or see docs/installation.md#tls for the recipe and the compiler flags");
 }
 
 #endif

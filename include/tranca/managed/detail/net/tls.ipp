@@ -117,7 +117,9 @@ std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point
 #else
 
 auto tranca::managed::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
-    throw error(errc::tls_failed, "starting TLS with " + where.printable() + ": this build of tranca has no TLS");
+    throw error(errc::tls_failed, "starting TLS with " + where.printable() +
+                                      ": this build of tranca has no TLS; install OpenSSL and run CMake with "
+                                      "-DTRANCA_WITH_TLS=ON, or see docs/installation.md#tls for the compiler flags");
 }
 
 #endif
