@@ -23,6 +23,7 @@
 #include <tranca/detail/recovery/recovery_policy.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>
 #include <tranca/detail/session/session.ipp>
+#include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/system/process_identity.ipp>
 #include <tranca/detail/util/durations.ipp>

@@ -34,33 +34,8 @@ void call_around_fork(void (*before)(), void (*in_parent)(), void (*in_child)())
     ::pthread_atfork(before, in_parent, in_child);
 }
 
-namespace {
-
-// On platforms other than Linux, the thread that loaded the library is assumed to be the main thread.
-#ifdef TRANCA_SYSTEM_LINUX
-bool is_main_thread() noexcept { return ::gettid() == ::getpid(); }
-#else
-const auto loading_thread = std::this_thread::get_id();
-bool is_main_thread() noexcept { return std::this_thread::get_id() == loading_thread; }
-#endif
-
-std::atomic<bool> is_exiting{false};
-
-// exit() destroys thread_local objects first. An atexit handler that one of their destructors registers
-// runs before static objects are destroyed.
-struct exit_watcher {
-    ~exit_watcher() {
-        if (is_main_thread()) static_cast<void>(std::atexit([] { is_exiting = true; }));
-    }
-};
-
-[[maybe_unused]] const bool is_loading_thread_watched = (watch_for_exit(), true);  // main() may never create a lock.
-
-}  // namespace
-
-void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watcher watcher; }
-
-bool may_be_destroyed_by_exit(const void*) noexcept { return is_exiting; }
+[[maybe_unused]] static const bool is_loading_thread_watched =
+    (watch_for_exit(), true);  // main() may never create a lock.
 
 std::thread start_thread(std::function<void()> work) { return start_thread_without_signals(std::move(work)); }
 

@@ -27,6 +27,8 @@
 #include <utility>
 #include <vector>
 
+#include <tranca/detail/system/exit_detection.hpp>
+
 #if defined(__linux__) && !defined(TRANCA_PLAIN_POSIX)
 #define TRANCA_SYSTEM_LINUX 1
 #endif
@@ -46,13 +48,6 @@ void pin_module() noexcept;
 
 /// Wraps pthread_atfork(). Does nothing on platforms without fork().
 void call_around_fork(void (*before)(), void (*in_parent)(), void (*in_child)()) noexcept;
-
-/// Enables exit detection. A class whose destructor uses may_be_destroyed_by_exit() calls this in its constructor.
-void watch_for_exit() noexcept;
-
-/// Returns whether the main thread has begun to exit. MinGW has no hook that runs before static destructors, so on
-/// Windows this returns whether the object has static storage duration.
-[[nodiscard]] bool may_be_destroyed_by_exit(const void* object) noexcept;
 
 // Threads.
 

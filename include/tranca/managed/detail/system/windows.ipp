@@ -41,14 +41,6 @@ void pin_module() noexcept {
 
 void call_around_fork(void (*)(), void (*)(), void (*)()) noexcept {}
 
-void watch_for_exit() noexcept {}
-
-// An address inside a loaded module has static storage.
-bool may_be_destroyed_by_exit(const void* object) noexcept {
-    void* module = nullptr;
-    return ::RtlPcToFileHeader(const_cast<void*>(object), &module) != nullptr;
-}
-
 std::thread start_thread(std::function<void()> work) { return std::thread{std::move(work)}; }
 
 std::string make_private_directory(const std::string&) { return {}; }

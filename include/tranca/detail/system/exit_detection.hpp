@@ -1,0 +1,22 @@
+#pragma once
+
+#include <tranca/version.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail::os {
+
+/// Enables exit detection. A class whose destructor uses may_be_destroyed_by_exit() calls this in its constructor.
+void watch_for_exit() noexcept;
+
+/// Returns whether the main thread has begun to exit. MinGW has no hook that runs before static destructors, so on
+/// Windows this returns whether the object has static storage duration.
+[[nodiscard]] bool may_be_destroyed_by_exit(const void* object) noexcept;
+
+}  // namespace detail::os
+}  // namespace TRANCA_ABI
+}  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/system/exit_detection.ipp>
+#endif
