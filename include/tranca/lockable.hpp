@@ -56,9 +56,9 @@ public:
     lockable(const lockable&) = delete;
     lockable& operator=(const lockable&) = delete;
 
-    /// Releases the lock if the calling thread has locked it. Because exit() destroys a static adapter while other threads
-    /// may be using it, those may finish their calls and unlock, and the lease of such a thread is left to expire.
-    ~lockable() { detail::lockable_state::dispose(state_); }
+    /// Releases the lock if the calling thread has locked it. The lease of another thread is left to expire, because exit()
+    /// destroys a static adapter while that thread may still be working. It may finish its call and unlock.
+    ~lockable() { detail::lockable_state::dispose(state_, this); }
 
     /// Waits for as long as the lock is busy.
     /// @throws error as acquirable::acquire() does.

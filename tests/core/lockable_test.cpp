@@ -148,6 +148,15 @@ protected:
         }};
     }
 
+    void expect_a_lease_that_expires_during_exit(void (*before)(lockable&)) {
+        auto child = exit_after(before, 1h);
+        const auto is_locked = [&] { return raw.exists("lock:thing") == 1; };
+        ASSERT_TRUE(eventually(generous_timeout, is_locked));
+        EXPECT_TRUE(throughout(2s, is_locked));
+        EXPECT_TRUE(eventually(generous_timeout, std::not_fn(is_locked)));
+        EXPECT_TRUE(child.running());
+    }
+
     static void work_in_background(lockable& adapter) {
         std::thread{[&adapter] {
             const std::lock_guard held{adapter};
@@ -180,12 +189,18 @@ TEST_F(StaticLockable, LetsTheProcessEndWhileThreadsWaitForAnotherOne) {
 
 TEST_F(StaticLockable, LeavesTheLeaseOfAWorkingThreadToExpire) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
-    auto child = exit_after(work_in_background, 1h);
-    const auto is_locked = [&] { return raw.exists("lock:thing") == 1; };
-    ASSERT_TRUE(eventually(generous_timeout, is_locked));
-    EXPECT_TRUE(throughout(2s, is_locked));
-    EXPECT_TRUE(eventually(generous_timeout, std::not_fn(is_locked)));
-    EXPECT_TRUE(child.running());
+    expect_a_lease_that_expires_during_exit(work_in_background);
+}
+
+TEST_F(StaticLockable, CanBeLockedDuringExitButIsNotRenewed) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const auto work_later = [](lockable& adapter) {
+        std::thread{[&adapter] {
+            std::this_thread::sleep_for(1s);
+            work_in_background(adapter);
+        }}.detach();
+    };
+    expect_a_lease_that_expires_during_exit(work_later);
 }
 
 }  // namespace

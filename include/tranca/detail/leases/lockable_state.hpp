@@ -20,8 +20,8 @@ public:
     /// Throws errc::invalid_argument if a renewing_guard cannot use the lock's connection.
     explicit lockable_state(std::unique_ptr<const acquirable> lock);
 
-    /// Deletes the state, or leaks it if other threads hold the lock or wait for it.
-    static void dispose(lockable_state* state) noexcept;
+    /// Deletes the state of `adapter`, or leaks it if other threads use it or, during exit(), may still do so.
+    static void dispose(lockable_state* state, const void* adapter) noexcept;
 
     [[nodiscard]] const acquirable& primitive() const noexcept { return *lock_; }
 
@@ -43,6 +43,7 @@ private:
         int waiting = 0;
         std::thread::id owner;  // The thread that holds the lock or is acquiring it.
         renewing_guard held;
+        bool is_disposed = false;  // Leases are then left to expire.
     };
 
     const std::unique_ptr<const acquirable> lock_;

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <utility>
 
+#include <tranca/detail/system/exit_detection.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
@@ -14,16 +15,18 @@ namespace detail {
 
 TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> lock) : lock_(std::move(lock)) {
     guard_renewer::require_thread_safe(lock_->store());
+    os::watch_for_exit();
 }
 
 // If this thread holds the lock, its turn does not end, so that no waiter starts to work during exit().
-TRANCA_INLINE void lockable_state::dispose(lockable_state* state) noexcept {
+TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* adapter) noexcept {
     auto& shared = state->turns_.get();
     renewing_guard released_on_return;
     std::unique_lock lock{shared.mutex};
     const bool is_own_turn = shared.owner == std::this_thread::get_id();
     const bool is_foreign_turn = !is_own_turn && shared.owner != std::thread::id{};
-    const bool is_in_use = is_foreign_turn || shared.waiting > 0;
+    const bool is_in_use = is_foreign_turn || shared.waiting > 0 || os::may_be_destroyed_by_exit(adapter);
+    shared.is_disposed = true;
     if (is_own_turn) released_on_return = std::move(shared.held);
     if (!shared.held.empty()) shared.held.renewer_->stop_renewing();
     lock.unlock();
@@ -47,6 +50,7 @@ TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
 TRANCA_INLINE void lockable_state::keep(renewing_guard held) noexcept {
     auto& shared = turns_.get();
     const std::lock_guard lock{shared.mutex};
+    if (shared.is_disposed) held.renewer_->stop_renewing();
     shared.held = std::move(held);
 }
 
