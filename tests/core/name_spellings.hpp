@@ -44,6 +44,11 @@ void expect_only_one_name_to_compile(Server& server, Rest... rest) {
     EXPECT_EQ(key_of(Primitive{server, "alice"sv, rest...}), key);
     EXPECT_EQ(key_of(Primitive{server, {name.data(), name.size()}, rest...}), key);
     EXPECT_EQ(key_of(Primitive{server, {buffer, 5}, rest...}), key);
+    struct string_class {
+        operator std::string_view() const { return "alice"; }
+        operator const char*() const { return "alice"; }
+    };
+    EXPECT_EQ(key_of(Primitive{server, string_class{}, rest...}), key);
     const char* const unset = nullptr;
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return Primitive{server, unset, rest...}; }));
 }
@@ -67,6 +72,7 @@ void expect_all_listed_names_to_be_locked(Server& server, raw_client& raw) {
     };
     expect_both(Primitive{server, {"alice", "bob"}});
     expect_both(Primitive{server, {"alice"sv, names[1]}});
+    expect_both(Primitive{server, {std::filesystem::path{"alice"}, "bob"}});
     expect_both(Primitive{server, names});
     expect_both(Primitive{server, {names.begin(), names.end()}});
     expect_both(Primitive{server, {names.data(), names.size()}});

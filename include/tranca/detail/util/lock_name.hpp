@@ -21,31 +21,39 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A view of one string of any type.
-struct listed_name : std::string_view {
-    listed_name() = default;
-    listed_name(std::nullptr_t) = delete;
+template <class Reference, class Type = std::remove_reference_t<Reference>>
+inline constexpr bool is_literal = std::is_array_v<Type>&& std::is_const_v<std::remove_extent_t<Type>>;
+
+/// The name of a primitive that has only one.
+struct lock_name : std::string_view {
+    lock_name() = default;
+    lock_name(std::nullptr_t) = delete;
 
     /// Treats a null pointer as an empty name, which every primitive rejects.
-    listed_name(const char* name) : std::string_view(name != nullptr ? name : "") {}
+    lock_name(const char* name) : std::string_view(name != nullptr ? name : "") {}
 
-    template <class String, class = std::enable_if_t<std::is_convertible_v<String, std::string_view> &&
-                                                     !std::is_convertible_v<String, const char*>>>
-    listed_name(String&& name) : std::string_view(view_of(std::forward<String>(name))) {}
+    template <class String, class = std::enable_if_t<std::is_class_v<std::remove_reference_t<String>> &&
+                                                     std::is_convertible_v<String, std::string_view>>>
+    lock_name(String&& name) : std::string_view(view_of(std::forward<String>(name))) {}
+
+    /// A pointer and a length remain one name, as for any string, but nobody needs to give the length of a literal.
+    template <class Data, class = std::enable_if_t<std::is_convertible_v<Data, const char*> && !is_literal<Data>>>
+    lock_name(Data&& data, std::size_t size) : std::string_view(data, size) {}
 
 private:
     static std::string_view view_of(std::string_view name) noexcept { return name; }
 };
 
-template <class Reference, class Type = std::remove_reference_t<Reference>>
-inline constexpr bool is_literal = std::is_array_v<Type>&& std::is_const_v<std::remove_extent_t<Type>>;
+/// One name in a list, where a pair of braces never means a pointer and a length.
+struct listed_name {
+    listed_name(std::nullptr_t) = delete;
+    listed_name(const char* name) : text(lock_name{name}) {}
 
-/// The name of a primitive that has only one. Outside a list, `{data, size}` is unambiguous unless `data` is a literal.
-struct lock_name : listed_name {
-    using listed_name::listed_name;
+    template <class String,
+              class = std::enable_if_t<std::is_class_v<String> && std::is_constructible_v<std::string, const String&>>>
+    listed_name(const String& name) : text(name) {}
 
-    template <class Data, class = std::enable_if_t<std::is_convertible_v<Data, const char*> && !is_literal<Data>>>
-    lock_name(Data&& data, std::size_t size) : listed_name(std::string_view{data, size}) {}
+    std::string text;
 };
 
 template <class Range, class = void>
@@ -57,7 +65,10 @@ inline constexpr bool is_range_of_names<Range, std::void_t<decltype(std::begin(s
 
 /// Copies of the names of a multi_lock or multi_mutex.
 struct lock_names : std::vector<std::string> {
-    lock_names(std::initializer_list<listed_name> names) : vector(names.begin(), names.end()) {}
+    lock_names(std::initializer_list<listed_name> names) {
+        for (const auto& name : names)
+            push_back(name.text);
+    }
 
     template <class Iterator,
               class = std::enable_if_t<std::is_constructible_v<std::string, decltype(*std::declval<Iterator>())>>>
