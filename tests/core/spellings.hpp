@@ -74,6 +74,9 @@ void expect_errors_to_name_the_command_but_no_value(Connection& redis) {
     EXPECT_THAT(error_of([&] { return redis.command("LPUSH", "text", "s3cret"); }).what(), names_only("LPUSH"));
     EXPECT_THAT(error_of([&] { return redis.transaction({{"LPUSH", "text", "s3cret"}}); }).what(), names_only("LPUSH"));
     EXPECT_THAT(error_of([&] { return redis.command("ACL", "SETUSER", "app", "<s3cret"); }).what(), names_only("ACL"));
+    EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "SET requirepass s3cret"); }).what(),
+                names_only("CONFIG"));
+    EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));
     EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
 }
 

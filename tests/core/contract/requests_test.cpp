@@ -83,6 +83,7 @@ TEST_P(Requests, AcceptEachSpellingInCxx17) { expect_each_spelling_to_work(redis
 
 TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
     expect_errors_to_name_the_command_but_no_value(redis);
+    EXPECT_THAT(error_of([&] { return redis.command("LPOP", "text"); }).text(), ::testing::StartsWith("WRONGTYPE"));
     server.sigkill();
     EXPECT_THAT(error_of([&] { return redis.pipeline({{"GET", "a"}, {"INCR", "b"}}); }).what(), HasSubstr("GET, INCR"));
 }

@@ -27,8 +27,8 @@ using undo_command = std::function<arguments()>;
 /// Throws errc::invalid_argument if the command is empty, or is written as one string in the style of redisCommand().
 void require_name(const command_words& command);
 
-/// Removes the values of `commands` from the text of an error, because Redis quotes some that it rejects.
-[[nodiscard]] std::string without_values(std::string text, const std::vector<command_words>& commands);
+/// Returns the text of an error up to where Redis repeats an argument of `commands` that may be a password or a value.
+[[nodiscard]] std::string without_values(const error& failure, const std::vector<command_words>& commands);
 
 /// Returns whether the command affects later commands on the same connection.
 [[nodiscard]] bool changes_state(const command_words& command);

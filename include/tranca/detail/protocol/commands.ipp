@@ -2,6 +2,8 @@
 
 #include <tranca/detail/protocol/commands.hpp>
 
+#include <algorithm>
+
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
@@ -24,17 +26,17 @@ TRANCA_INLINE void require_name(const command_words& command) {
         throw error(errc::invalid_argument, "the name of a command must be one word, as in {\"GET\", key}");
 }
 
-TRANCA_INLINE std::string without_values(std::string text, const std::vector<command_words>& commands) {
-    constexpr std::size_t first_value = 2;  // After the name, and a key or subcommand.
-    constexpr std::string_view placeholder = "'...'";
-    for (const auto& command : commands) {
-        for (auto index = first_value; index < command.size(); ++index) {
-            const auto quoted = '\'' + printable(command[index], text.size()) + '\'';
-            for (auto at = text.find(quoted); at != std::string::npos; at = text.find(quoted, at + placeholder.size()))
-                text.replace(at, quoted.size(), placeholder);
-        }
+TRANCA_INLINE std::string without_values(const error& failure, const std::vector<command_words>& commands) {
+    constexpr std::string_view before_option = "Unsupported option ";
+    const auto& text = failure.text();
+    if (failure.reason() != errc::server) return text;  // The other errors have a fixed wording.
+    auto end = text.find(before_option);
+    if (end != std::string::npos) end += before_option.size();
+    for (const auto& each : commands) {
+        const bool may_have_password = is_one_of(each.front(), {"ACL", "CONFIG", "MIGRATE", "SENTINEL"});
+        if (may_have_password) end = (std::min)(end, text.find_first_of("'`"));
     }
-    return text;
+    return end == std::string::npos ? text : text.substr(0, end) + "...";
 }
 
 TRANCA_INLINE bool changes_state(const command_words& command) {

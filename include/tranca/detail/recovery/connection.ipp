@@ -27,12 +27,13 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return words;
 }
 
-/// Adds the names of the commands to the message of an error. Their arguments are left out, because they may be secret.
-[[nodiscard]] inline error cannot_run(const std::vector<command_words>& commands, const error& cause) {
+/// Adds the names of the commands to the message of an error, but not their arguments, which may be secret. They come last,
+/// because applications test how the reply of Redis begins.
+[[nodiscard]] inline error with_names_of(const std::vector<command_words>& commands, const error& cause) {
     std::string names;
     for (const auto& each : commands)
         names.append(names.empty() ? "" : ", ").append(each.front());
-    return {cause.reason(), "cannot run " + printable(names) + ": " + without_values(cause.text(), commands),
+    return {cause.reason(), without_values(cause, commands) + " (running " + printable(names) + ")",
             cause.in_doubt() ? effect::in_doubt : effect::none};
 }
 
@@ -57,7 +58,7 @@ TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) con
         // A script may return TRYAGAIN itself, after it has written.
         return detail::runs_a_script(words.front()) ? request() : run(request);
     } catch (const error& failure) {
-        throw detail::cannot_run({words}, failure);
+        throw detail::with_names_of({words}, failure);
     }
 }
 
@@ -66,7 +67,7 @@ TRANCA_INLINE reply connection::transaction(const command_list& commands) const 
     try {
         return run([&] { return state_->redis->transaction(words); });
     } catch (const error& failure) {
-        throw detail::cannot_run(words, failure);
+        throw detail::with_names_of(words, failure);
     }
 }
 
@@ -75,7 +76,7 @@ TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& comman
     try {
         return run([&] { return state_->redis->pipeline(words); });
     } catch (const error& failure) {
-        throw detail::cannot_run(words, failure);
+        throw detail::with_names_of(words, failure);
     }
 }
 

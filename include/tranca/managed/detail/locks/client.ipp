@@ -54,7 +54,7 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
     const bool is_partial = detail::is_transaction(commands) ? detail::has_partly_run(replies)
                                                              : detail::has_script_started(words.front().front(), text);
     const auto cause = detail::for_application(*failure, text);
-    const error redacted{cause.reason(), detail::without_values(cause.text(), words)};
+    const error redacted{cause.reason(), detail::without_values(cause, words)};
     throw detail::in_doubt_if(redacted, cause.in_doubt() || is_partial);
 }
 
