@@ -237,6 +237,21 @@ TEST_F(Tls, KeepsItsSettingsWhileItsFilesCannotBeRead) {
     EXPECT_TRUE(held.extend());
 }
 
+TEST_F(Tls, KeepsTheAuthoritiesOfTheSystemWhileTheirFileIsMissing) {
+    const temporary_directory directory;
+    const auto trusted = directory.path() / "ca.pem";
+    std::filesystem::copy_file(certificates().ca(), trusted);
+    child_process child{[&] {
+        ::setenv("SSL_CERT_FILE", trusted.c_str(), 1);
+        const connection redis{url_for(server.tls(), "&ca_file=")};
+        redis.command("CLIENT", "KILL", "ID", redis.command("CLIENT", "ID").integer(), "SKIPME", "no");
+        std::filesystem::remove(trusted);
+        std::this_thread::sleep_for(1s);
+        redis.connect();
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
 TEST_F(Tls, GivesAForkedChildItsOwnSession) {
     connection redis{url_for(server.tls())};
     auto held = px_lock{redis, "thing"}.acquire();

@@ -92,7 +92,8 @@ inline void initialize(const std::string& server) {
 [[nodiscard]] inline std::vector<std::string> files_of(const tls_options& tls) {
     const char* const chosen_file = std::getenv(::X509_get_default_cert_file_env());
     const auto* const system_file = chosen_file != nullptr ? chosen_file : ::X509_get_default_cert_file();
-    return {tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key, system_file};
+    const bool trusts_the_system = tls.ca_file.empty() && tls.ca_directory.empty();
+    return {trusts_the_system ? system_file : tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key};
 }
 
 /// A context that is loaded again when its files have changed. If that fails, the previous one stays in use, because a
@@ -100,8 +101,14 @@ inline void initialize(const std::string& server) {
 class reloading_context {
 public:
     [[nodiscard]] session_ptr new_session(const tls_options& tls, const std::string& host, const std::string& server) {
+        std::vector<std::string> versions;
+        for (const auto& path : files_of(tls))
+            versions.push_back(os::file_version(path));
         try {
-            if (needs_loading(tls)) load(tls, server);
+            if (needs_loading(versions)) {
+                context_ = make_context(tls, server);
+                versions_ = std::move(versions);
+            }
         } catch (const error&) {
             if (!context_) throw;
         }
@@ -109,27 +116,15 @@ public:
     }
 
 private:
-    [[nodiscard]] static std::string version_of(const tls_options& tls) {
-        std::string version;
-        for (const auto& path : files_of(tls))
-            version += os::file_version(path) + ';';
-        return version;
-    }
-
-    // OpenSSL reads a directory on demand, so loading one that is missing would succeed, and trust nobody.
-    [[nodiscard]] bool needs_loading(const tls_options& tls) const {
-        const bool lacks_directory = !tls.ca_directory.empty() && os::file_version(tls.ca_directory).empty();
-        return !context_ || (version_of(tls) != version_ && !lacks_directory);
-    }
-
-    void load(const tls_options& tls, const std::string& server) {
-        auto version = version_of(tls);
-        context_ = make_context(tls, server);
-        version_ = std::move(version);
+    // If ca_directory or the system's file has vanished, loading would succeed, and the result would trust nobody.
+    [[nodiscard]] bool needs_loading(const std::vector<std::string>& versions) const {
+        for (std::size_t i = 0; i < versions_.size(); ++i)
+            if (versions[i].empty() && !versions_[i].empty()) return false;
+        return versions != versions_;
     }
 
     context_ptr context_{nullptr, &::SSL_CTX_free};
-    std::string version_;
+    std::vector<std::string> versions_;  // Those of files_of() when the context was loaded.
 };
 
 /// Explains why a handshake has failed, and clears this thread's errors.
