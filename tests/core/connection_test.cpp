@@ -178,6 +178,12 @@ TEST_F(Connection, RejectsAReplyThatWouldExhaustTheStackOrTheHeap) {
     }
 }
 
+TEST_F(Connection, AcceptsALongArrayAsDeepAsTheEntriesOfXread) {
+    constexpr const char* script =
+        "local entries = {} for i = 1, 1100000 do entries[i] = 1 end return {{'stream', entries}}";
+    EXPECT_EQ(redis.command("EVAL", script, 0)[0][1].size(), 1'100'000U);
+}
+
 TEST_F(Connection, ReconnectsAfterItsServerWasDemoted) {
     const auto replica = demoted(server);
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));

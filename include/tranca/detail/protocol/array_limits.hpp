@@ -31,21 +31,21 @@ void* make_limited_array(const redisReadTask* task, Count elements) {
     int depth = 0;
     for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
         ++depth;
-    // Only the two outer levels of a legitimate reply are long. Deeper ones get a lower limit, because freeing an
-    // array takes time for each announced element even if none arrived.
-    const auto limit = depth < 2 ? max_elements : max_elements / 16;
+    // Only the outer levels of a legitimate reply are long, down to the entries of an XREAD in a commit. Deeper ones get a
+    // lower limit, because freeing an array takes time for each announced element even if none arrived.
+    const auto limit = depth < 5 ? max_elements : max_elements / 16;
     const bool is_allowed = depth < max_depth && static_cast<std::size_t>(elements) <= limit;
     return is_allowed ? default_reply_functions().createArray(task, elements) : nullptr;
 }
 
-/// Makes the reader fail with REDIS_ERR_OOM on an array that is too long or too deeply nested.
-inline void limit_arrays(redisReader& reader) {
+/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array that is too long or too deep.
+[[nodiscard]] inline redisReplyObjectFunctions* limited_reply_functions() {
     static auto limited = [] {
         auto functions = default_reply_functions();
         functions.createArray = &make_limited_array;
         return functions;
     }();
-    reader.fn = &limited;
+    return &limited;
 }
 
 }  // namespace detail

@@ -85,7 +85,7 @@ template <class Connect>
     require_usable(context.get(), description);
     if (os::is_standard_stream(context->fd))
         throw error(errc::connect_failed, description + ": the socket has the descriptor of a standard stream");
-    limit_arrays(*context->reader);
+    context->reader->fn = limited_reply_functions();
     os::close_on_exec(context->fd);
     if (!os::has_keepalive(context->fd)) os::enable_keepalive(context->fd, keepalive_idle, keepalive_interval);
     return context;

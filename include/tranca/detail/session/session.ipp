@@ -2,6 +2,7 @@
 
 #include <tranca/detail/session/session.hpp>
 
+#include <tranca/detail/protocol/array_limits.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 #include <tranca/detail/system/process_identity.hpp>
 
@@ -14,6 +15,7 @@ TRANCA_INLINE session::session(int hiredis_version) {
     // A child would hang on these static variables if it were forked while another thread initializes them.
     static_cast<void>(os::process_label());
     static_cast<void>(error_category());
+    static_cast<void>(limited_reply_functions());
 }
 
 TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, const undo_command& undo) {

@@ -74,7 +74,7 @@ owned_reply parse_reply(std::string_view bytes) {
 
 reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
     if (!reader_) throw std::bad_alloc{};
-    limit_arrays(*reader_);
+    reader_->fn = limited_reply_functions();
 }
 
 void reply_parser::feed(std::string_view bytes) {
