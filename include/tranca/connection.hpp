@@ -83,7 +83,7 @@ public:
     /// Opens its contexts with a function, for a setup that connection_options cannot express.
     ///
     /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
-    ///     redisSetTimeout(), or otherwise two seconds.
+    ///     redisSetTimeout(), or otherwise two seconds. A context that receives a RESP3 push while it is idle is replaced.
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.

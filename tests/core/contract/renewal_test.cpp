@@ -90,7 +90,7 @@ TEST_P(Renewing, ReportsADeletedKeyOnce) {
 }
 
 TEST_P(Renewing, ReportsAnOutageOnceWhenTheLeaseEnds) {
-    renewing_guard held{job.acquire(), reporting()};
+    renewing_guard held{job.acquire(), reporting(ttl / 2)};
     const auto lease_end = held.safe_until();
     server.sigkill();
     proxy.refuse_connections();
@@ -115,7 +115,7 @@ TEST_P(Renewing, ReportsALossWhenTheGuardTurnsFalseAlthoughARenewalHangs) {
 
 TEST_P(Renewing, ReportsNoLossIfACommitSucceedsAfterTheEndOfTheLease) {
     renewing_guard held{px_lock{redis, "job", {10s, 9'500ms}}.acquire(), reporting()};
-    proxy.delay_replies(800ms, matching_regex(" INCR "));
+    proxy.delay_replies(700ms, matching_regex(" INCR "));
     held.commit({{"INCR", "done"}});
     held = {};
     EXPECT_EQ(losses, 0);

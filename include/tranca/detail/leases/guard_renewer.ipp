@@ -134,10 +134,11 @@ TRANCA_INLINE bool guard_renewer::wait_for_loss() {
 }
 
 TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
-    const auto text = "the lease on \"" + printable(store_->description()) + "\" has ended";
-    if (is_past_max_hold()) return lease_lost{text + " after max_hold"};
+    auto text = "the lease on \"" + printable(store_->description()) + "\" has ended";
+    const bool is_intended = is_past_max_hold();
+    if (is_intended) text += " after max_hold";
     const std::lock_guard lock{watcher_mutex_};
-    if (!cause_) return lease_lost{text + ", because its renewal is unanswered or overdue"};
+    if (!cause_) return lease_lost{is_intended ? text : text + ", because its renewal is unanswered or overdue"};
     const bool is_failed_request = cause_->reason() != errc::lease_lost;
     return lease_lost{text + ": " + (is_failed_request ? cause_->what() : cause_->text())};
 }

@@ -149,7 +149,7 @@ public:
     [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
 
     /// Any input after a complete round trip counts as a close, because a proxy may end TLS and keep its socket open.
-    [[nodiscard]] bool is_closed_by_peer() const noexcept {
+    [[nodiscard]] bool may_be_closed() const noexcept {
         return os::wait_until_readable(context_->fd, os::poll_timeout::zero());
     }
 

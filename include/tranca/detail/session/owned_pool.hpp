@@ -45,7 +45,7 @@ public:
         for (;;) {
             request use{state_.get()};
             const bool is_reused = lend(use);
-            use.is_closed = is_reused && use.context->is_closed_by_peer();
+            use.is_closed = is_reused && use.context->may_be_closed();
             if (!use.is_closed) return use.context->run(commands, undo);
         }
     }

@@ -30,8 +30,9 @@ inline void use_scheduling_of_main_thread() noexcept {
     cpu_set_t cpus, main_cpus;
     if (::sched_getaffinity(0, sizeof cpus, &cpus) != 0) return;
     if (::sched_getaffinity(main_thread, sizeof main_cpus, &main_cpus) != 0) return;
-    CPU_OR(&cpus, &cpus, &main_cpus);
-    ::sched_setaffinity(0, sizeof cpus, &cpus);
+    cpu_set_t both;
+    CPU_OR(&both, &cpus, &main_cpus);
+    if (!CPU_EQUAL(&both, &cpus)) ::sched_setaffinity(0, sizeof both, &both);  // A seccomp filter may forbid the call.
 #endif
 }
 
@@ -50,7 +51,7 @@ private:
 };
 
 /// Starts a thread that blocks all signals except those of a crash, so that they keep going to the application's own
-/// threads. Throws std::system_error.
+/// threads, and that calls use_scheduling_of_main_thread(). Throws std::system_error.
 template <class Work>
 [[nodiscard]] std::thread start_thread_without_signals(Work work) {
 #ifndef _WIN32
