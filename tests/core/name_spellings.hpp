@@ -85,7 +85,7 @@ void expect_all_listed_names_to_be_locked(Server& server, raw_client& raw) {
     EXPECT_EQ(key_text(Primitive{server, {"alice"}}.main_key()), "lock:alice");
 }
 
-inline void expect_each_primitive_to_lock_what_it_lists(const connection& redis, raw_client& raw) {
+inline void expect_each_primitive_to_lock_what_it_lists(const tranca::connection& redis, raw_client& raw) {
     expect_only_one_name_to_compile<naive_lock>(redis);
     expect_only_one_name_to_compile<timeout_lock>(redis);
     expect_only_one_name_to_compile<px_lock>(redis);
