@@ -13,7 +13,6 @@
 #include <tranca/detail/leases/holder_store.ipp>
 #include <tranca/detail/leases/lock_store.ipp>
 #include <tranca/detail/leases/lockable_state.ipp>
-#include <tranca/detail/leases/wait_policy.ipp>
 #include <tranca/detail/protocol/arguments.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/protocol/options.ipp>
@@ -28,3 +27,4 @@
 #include <tranca/detail/system/process_identity.ipp>
 #include <tranca/detail/util/durations.ipp>
 #include <tranca/detail/util/error.ipp>
+#include <tranca/detail/waiting/wait_policy.ipp>

@@ -12,8 +12,8 @@
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/leases/claim_requests.hpp>
-#include <tranca/detail/leases/wait_policy.hpp>
 #include <tranca/detail/util/lock_name.hpp>
+#include <tranca/detail/waiting/wait_policy.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {

@@ -2,10 +2,10 @@
 
 #include <atomic>
 
-#include <tranca/detail/recovery/backoff.hpp>
 #include <tranca/detail/recovery/recovery_policy.hpp>
 #include <tranca/detail/recovery/unconfirmed_releases.hpp>
 #include <tranca/detail/session/session.hpp>
+#include <tranca/detail/util/backoff.hpp>
 #include <tranca/detail/util/process_local.hpp>
 
 namespace tranca {

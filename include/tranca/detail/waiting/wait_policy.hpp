@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include <tranca/detail/recovery/backoff.hpp>
+#include <tranca/detail/util/backoff.hpp>
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/error.hpp>
 
@@ -71,5 +71,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/wait_policy.ipp>
+#include <tranca/detail/waiting/wait_policy.ipp>
 #endif

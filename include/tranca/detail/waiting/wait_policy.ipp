@@ -1,6 +1,6 @@
 #pragma once
 
-#include <tranca/detail/leases/wait_policy.hpp>
+#include <tranca/detail/waiting/wait_policy.hpp>
 
 #include <tranca/detail/util/error_table.hpp>
 
