@@ -31,7 +31,7 @@ class counting_semaphore;
 ///
 /// For fence(), commit() or renewal_options, use a renewing_guard instead.
 ///
-/// Threads may share an object of this class. They take turns locally before they contact Redis, so a holder whose lease
+/// Threads may share an object of this class. They take turns in FIFO order before they contact Redis, so a holder whose lease
 /// has ended never releases that of another thread. During an outage, they therefore also fail one after another, which
 /// only the timed functions bound. Like std::mutex, the adapter is not reentrant and cannot be copied or moved.
 ///

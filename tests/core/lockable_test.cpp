@@ -77,6 +77,23 @@ TEST_F(Lockable, WaitsUntilItsDeadlineForAnotherClientOrThread) {
     run_on_threads(1, expect_busy);
 }
 
+TEST_F(Lockable, ServesItsThreadsInOrderAlthoughTheHolderLocksAgainAtOnce) {
+    std::string order;
+    std::unique_lock held{thing};
+    std::vector<joining_thread> waiters;
+    for (const char name : {'a', 'b', 'c'}) {
+        waiters.emplace_back([&, name] {
+            const std::lock_guard turn{thing};
+            order += name;
+        });
+        std::this_thread::sleep_for(100ms);
+    }
+    held.unlock();
+    held.lock();
+    EXPECT_EQ(order, "abc");
+    held.unlock();
+}
+
 // Otherwise, the first thread's unlock() would release the lease of the second.
 TEST_F(Lockable, StaysBusyForOtherThreadsAfterItsLeaseIsLost) {
     std::unique_lock held{thing};

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <thread>
 
 #include <tranca/acquirable.hpp>
+#include <tranca/detail/util/fifo_condition.hpp>
 #include <tranca/detail/util/process_local.hpp>
 #include <tranca/renewing_guard.hpp>
 
@@ -25,7 +25,7 @@ public:
 
     [[nodiscard]] const acquirable& primitive() const noexcept { return *lock_; }
 
-    /// Waits until no other thread holds the lock or is acquiring it, and returns false after the timeout.
+    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the timeout.
     [[nodiscard]] bool take_turn(milliseconds timeout);
 
     /// Stores the guard of the current turn.
@@ -39,8 +39,7 @@ public:
 private:
     struct turns {
         std::mutex mutex;  // Never held during a request.
-        std::condition_variable ended;
-        int waiting = 0;
+        fifo_condition ended;
         std::thread::id owner;  // The thread that holds the lock or is acquiring it.
         renewing_guard held;
         bool is_disposed = false;  // Leases are then left to expire.

@@ -25,7 +25,7 @@ TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* ad
     std::unique_lock lock{shared.mutex};
     const bool is_own_turn = shared.owner == std::this_thread::get_id();
     const bool is_foreign_turn = !is_own_turn && shared.owner != std::thread::id{};
-    const bool is_in_use = is_foreign_turn || shared.waiting > 0 || os::may_be_destroyed_by_exit(adapter);
+    const bool is_in_use = is_foreign_turn || shared.ended.has_waiters() || os::may_be_destroyed_by_exit(adapter);
     shared.is_disposed = true;
     if (is_own_turn) released_on_return = std::move(shared.held);
     if (!shared.held.empty()) shared.held.renewer_->stop_renewing();
@@ -38,13 +38,14 @@ TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* ad
 
 TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
     auto& shared = turns_.get();
-    const auto wait = std::clamp(timeout, milliseconds::zero(), longest_duration);
+    const auto is_free = [&] { return shared.owner == std::thread::id{}; };
     std::unique_lock lock{shared.mutex};
-    ++shared.waiting;
-    const bool is_free = shared.ended.wait_for(lock, wait, [&] { return shared.owner == std::thread::id{}; });
-    --shared.waiting;
-    if (is_free) shared.owner = std::this_thread::get_id();
-    return is_free;
+    // A single attempt ignores the order, because std::scoped_lock would otherwise keep failing while anyone waits.
+    const bool is_single_attempt = timeout <= milliseconds::zero();
+    const bool has_turn =
+        is_single_attempt ? is_free() : shared.ended.wait_for(lock, (std::min)(timeout, longest_duration), is_free);
+    if (has_turn) shared.owner = std::this_thread::get_id();
+    return has_turn;
 }
 
 TRANCA_INLINE void lockable_state::keep(renewing_guard held) noexcept {
@@ -62,7 +63,7 @@ TRANCA_INLINE void lockable_state::end_turn() noexcept {
     held = {};
     lock.lock();
     shared.owner = {};
-    shared.ended.notify_one();
+    shared.ended.notify();
 }
 
 TRANCA_INLINE void lockable_state::require() {

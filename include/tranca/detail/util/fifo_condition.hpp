@@ -11,21 +11,31 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The condition on which threads wait for a context, in the order of their arrival. With a plain condition variable, a
-/// busy thread could keep a context to itself until the leases of the others expire. The caller's mutex guards it.
+/// A condition on which threads wait in the order of their arrival. With a plain condition variable, a busy thread could
+/// keep a context or a lock to itself. The caller's mutex guards it.
 class fifo_condition {
 public:
-    /// Waits until this caller is the first in line and `is_ready` returns true, or throws errc::timeout.
+    /// Waits until this caller is the first in line and `is_ready` returns true. Returns false after the timeout.
     template <class Predicate>
-    void wait(std::unique_lock<std::mutex>& lock, milliseconds timeout, Predicate is_ready) {
-        if (line_.empty() && is_ready()) return;
+    [[nodiscard]] bool wait_for(std::unique_lock<std::mutex>& lock, milliseconds timeout, Predicate is_ready) {
+        if (line_.empty() && is_ready()) return true;
         const auto deadline = deadline_after(timeout);
         place own{*this};
         while (line_.front() != &own || !is_ready()) {
-            if (clock::now() >= deadline) throw error(errc::timeout, "waiting for a free connection");
+            if (clock::now() >= deadline) return false;
             own.turn.wait_until(lock, deadline);
         }
+        return true;
     }
+
+    /// Waits for a context as wait_for() does, and throws errc::timeout after the timeout.
+    template <class Predicate>
+    void wait(std::unique_lock<std::mutex>& lock, milliseconds timeout, Predicate is_ready) {
+        const bool has_turn = wait_for(lock, timeout, is_ready);
+        if (!has_turn) throw error(errc::timeout, "waiting for a free connection");
+    }
+
+    [[nodiscard]] bool has_waiters() const noexcept { return !line_.empty(); }
 
     void notify() noexcept {
         if (!line_.empty()) line_.front()->turn.notify_one();
@@ -33,13 +43,15 @@ public:
 
 private:
     struct place {
-        explicit place(fifo_condition& condition) : owner(condition) { owner.line_.push_back(this); }
+        explicit place(fifo_condition& condition)
+            : owner(condition), position(owner.line_.insert(owner.line_.end(), this)) {}
         ~place() {
-            owner.line_.remove(this);
+            owner.line_.erase(position);
             owner.notify();
         }
 
         fifo_condition& owner;
+        const std::list<place*>::iterator position;
         std::condition_variable turn;
     };
 
