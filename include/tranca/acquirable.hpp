@@ -3,38 +3,32 @@
 /// @file
 /// The interface that all locks and semaphores share.
 
-#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/leases/claim_requests.hpp>
 #include <tranca/detail/util/lock_name.hpp>
-#include <tranca/detail/waiting/wait_policy.hpp>
+#include <tranca/detail/waiting/local_queues.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
 class lockable_state;
-
-/// The default for the `stop` parameter of a wait.
-struct never_stop {
-    [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
-};
-
-}  // namespace detail
+}
 
 /// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
 /// adds waiting, error handling and the guard.
 ///
-/// Waiting clients poll, more rarely as time goes on, so they are not served in FIFO order. A busy lock is reported as an
-/// empty guard. A failure is an error that names the key, and whose in_doubt() is true if the lock may remain taken
-/// until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
+/// The threads of one connection that wait for the same lock form a FIFO queue, and only the first of them polls, more
+/// rarely as time goes on. There is no order between connections or processes.
+///
+/// A busy lock is reported as an empty guard. A failure is an error that names the key, and whose in_doubt() is true if
+/// the lock may remain taken until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
 ///
 /// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline. To cancel
 /// it, pass a `std::stop_token` or any other object with a thread-safe `stop_requested()`. That is checked before each
@@ -61,7 +55,7 @@ public:
         throw store_->cannot("acquire", {errc::stopped, "the wait was canceled", outcome});
     }
 
-    /// Makes a single attempt, without waiting for a holder. A stale connection is replaced if possible.
+    /// Makes a single attempt, without waiting for a holder or for other threads. A stale connection is replaced if possible.
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
@@ -93,20 +87,28 @@ public:
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Clock, class Duration, class Stop = detail::never_stop>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
-        const auto start = clock::now();
         detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
+        detail::local_waiter waiter{store_->waiters(),
+                                    {store_->keys, max_holders(), polling_, store_->redis.max_requests()}};
+        const bool is_known_to_be_busy = waiter.join_if_busy();
+        if (is_known_to_be_busy) {
+            waiting.on_busy();
+            waiter.pause_for(polling_.pause_after({}), deadline, stop);
+        }
         while (!stop.stop_requested()) {
             try {
                 guard held = run_attempt(false);
                 if (!held.empty()) return held;
+                waiter.on_busy();
                 waiting.on_busy();
             } catch (const error& failure) {
+                waiter.on_failure();
                 waiting.on_failure(store_->cannot("acquire", failure));
             }
             if (stop.stop_requested()) break;
-            const auto pause = waiting.next_pause(clock::now() - start, detail::time_left_until(deadline));
+            const auto pause = waiting.next_pause(waiter.time_polling(), detail::time_left_until(deadline));
             if (!pause) break;
-            sleep_unless_stopped(*pause, stop);
+            waiter.pause_for(*pause, deadline, stop);
         }
         return {};
     }
@@ -211,15 +213,7 @@ private:
     /// Lets guarded_semaphore take its helper lock around an attempt. `may_wait` allows it to wait briefly for that.
     virtual guard run_attempt(bool /*may_wait*/) const { return attempt(); }
 
-    template <class Stop>
-    static void sleep_unless_stopped(clock::duration pause, const Stop& stop) {
-        constexpr milliseconds stop_check_interval{50};
-        while (pause.count() > 0 && !stop.stop_requested()) {
-            const auto slice = std::min<clock::duration>(pause, stop_check_interval);
-            std::this_thread::sleep_for(slice);
-            pause -= slice;
-        }
-    }
+    virtual std::int64_t max_holders() const noexcept { return 1; }
 
     void check_permissions() const;
     bool was_granted_before_resend(detail::claim_requests& redis, const std::string& owner) const;

@@ -15,6 +15,7 @@
 #include <tranca/arguments.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/recovery/recovery.hpp>
+#include <tranca/detail/waiting/local_queues.hpp>
 #include <tranca/options.hpp>
 #include <tranca/reply.hpp>
 
@@ -30,6 +31,7 @@ struct connection_state {
 
     const std::shared_ptr<session> redis;
     recovery_state failures;
+    process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
 };
 
 }  // namespace detail

@@ -122,6 +122,22 @@ TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
     EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max()));
 }
 
+TYPED_TEST(Primitive, ServesTheThreadsOfAConnectionInOrder) {
+    auto held = this->rival.acquire();
+    {
+        std::vector<joining_thread> waiters;
+        for (int i = 0; i < 5; ++i) {
+            waiters.emplace_back([this, i] {
+                const auto turn = this->lock.acquire();
+                this->redis.command("APPEND", "order", i);
+            });
+            std::this_thread::sleep_for(100ms);
+        }
+        held.release();
+    }
+    EXPECT_EQ(this->raw.get("order"), "01234");
+}
+
 TYPED_TEST(Primitive, StopsWaitingOnRequest) {
     const auto held = this->rival.acquire();
     const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});

@@ -49,6 +49,8 @@ protected:
     /// @endcond
 
 private:
+    std::int64_t max_holders() const noexcept override { return limit_; }
+
     /// Counts the permits that have not expired.
     virtual std::int64_t count_holders() const = 0;
 

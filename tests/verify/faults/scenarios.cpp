@@ -298,6 +298,15 @@ std::vector<scenario> make_scenarios() {
         add(make_faulty(kind, "links", connection_faults, for_servers));
         add(make_faulty(kind, "states", server_faults, for_servers));
     }
+    // The threads of one connection wait in a local queue.
+    for (const std::string kind : {"fenced", "multi_lock", "atomic_semaphore"}) {
+        for (const auto& [title, faults] :
+             {std::pair{"threads_links", connection_faults}, {"threads_states", server_faults}}) {
+            auto& threads = add(make_faulty(kind, title, faults, for_servers));
+            threads.environment.clients = 2;
+            threads.environment.load.threads = 6;
+        }
+    }
     add(make_faulty("fenced", "pauses", {"stop_client"}, for_clients));
     add(make_faulty("atomic_semaphore", "clients", {"kill_client"}, for_clients));
     // The semaphore from Redis in Action sets no TTL on its keys.

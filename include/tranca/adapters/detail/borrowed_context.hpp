@@ -25,6 +25,7 @@ public:
     }
 
     bool can_reconnect() const noexcept override { return false; }
+    int max_requests() const noexcept override { return 1; }
     bool is_thread_safe() const noexcept override { return false; }
 
     /// Replaces the context without touching the old one, which the application may already have freed.

@@ -13,9 +13,11 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
         const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
         if (!*this) detail::throw_lock_not_held(store_->description());
 
+        if (releases) store_->waiters().on_release_sent(store_->keys);
         const auto result = send_transaction(script);
         detail::require_all_succeeded(result[0], commands);
         lease_.is_released = result[1].succeeded();
+        if (lease_.is_released) store_->waiters().on_release_answered(store_->keys);
         if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
         return result[0];
     } catch (const lease_lost&) {
@@ -48,8 +50,10 @@ TRANCA_INLINE release_result guard::release() noexcept {
         lease_.end = detail::os::time_with_suspensions();
     }
     try {
+        store_->waiters().on_release_sent(store_->keys);
         const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
         lease_.is_released = true;
+        store_->waiters().on_release_answered(store_->keys);
 
         if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
         const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();

@@ -20,10 +20,9 @@ public:
     guarded_transaction(const holder_store& lock, const std::string& owner, const std::vector<command_words>& commands,
                         bool releases)
         : lock_(lock),
-          lock_keys_(lock.lock_keys()),
-          arguments_(commands, lock_keys_, {owner, releases ? "release" : "keep", std::to_string(lock_keys_.size())}) {
+          arguments_(commands, lock.keys, {owner, releases ? "release" : "keep", std::to_string(lock.keys.size())}) {
         require_commands(commands);
-        if (lock_keys_.empty())
+        if (!lock.is_lock())
             throw error(errc::invalid_argument, "a semaphore does not support this, because it has several holders");
         if (lock.redis.may_resend())
             throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
@@ -64,7 +63,6 @@ private:
     }
 
     const holder_store& lock_;
-    const std::vector<std::string> lock_keys_;
     scripted_transaction arguments_;
 };
 

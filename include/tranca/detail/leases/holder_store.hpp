@@ -27,14 +27,17 @@ struct lease_terms {
 class holder_store {
 public:
     virtual ~holder_store() = default;
+    holder_store(const holder_store&) = delete;
 
     [[nodiscard]] virtual arguments release_command(const std::string& owner) const = 0;
     [[nodiscard]] virtual arguments extend_command(const std::string& owner) const = 0;
 
     [[nodiscard]] virtual store_kind kind() const noexcept = 0;
 
-    /// Returns the string keys that hold the owner token of a lock, or none for a semaphore.
-    [[nodiscard]] virtual std::vector<std::string> lock_keys() const { return {}; }
+    /// Returns whether the keys are strings that hold the owner token, which is not so for a semaphore.
+    [[nodiscard]] bool is_lock() const noexcept {
+        return kind() == store_kind::lock || kind() == store_kind::multi_lock;
+    }
 
     [[nodiscard]] virtual std::string new_owner_token() const;
 
@@ -63,6 +66,8 @@ public:
 
     [[nodiscard]] const unconfirmed_releases& unconfirmed() const;
 
+    [[nodiscard]] local_queues& waiters() const { return connection_->waiters.get(); }
+
     /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
     void release_later(const std::string& owner) const noexcept;
 
@@ -76,11 +81,15 @@ public:
     [[nodiscard]] error cannot(const std::string& verb, const error& cause) const;
 
     session& redis;
-    const std::string key;
+    const std::vector<std::string> keys;  ///< Only a multi_lock has more than one.
+    const std::string& key = keys.front();
 
 protected:
+    holder_store(const connection& server, std::vector<std::string> all_keys, std::optional<lease_terms> terms);
+
     holder_store(const connection& server, std::string_view prefix, std::string_view name,
-                 std::optional<lease_terms> terms);
+                 std::optional<lease_terms> terms)
+        : holder_store(server, std::vector{checked_key(prefix, name)}, terms) {}
 
     /// Returns `prefix` followed by `name`. Throws errc::invalid_argument if the name is empty or too long.
     [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name);

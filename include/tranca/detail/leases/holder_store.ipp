@@ -2,6 +2,8 @@
 
 #include <tranca/detail/leases/holder_store.hpp>
 
+#include <utility>
+
 #include <tranca/detail/leases/random_token.hpp>
 #include <tranca/detail/protocol/helper_key.hpp>
 #include <tranca/detail/protocol/lease_margin.hpp>
@@ -20,9 +22,9 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
     if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
 }
 
-TRANCA_INLINE holder_store::holder_store(const connection& server, std::string_view prefix, std::string_view name,
+TRANCA_INLINE holder_store::holder_store(const connection& server, std::vector<std::string> all_keys,
                                          std::optional<lease_terms> terms)
-    : redis(*server.state_->redis), key(checked_key(prefix, name)), connection_(server.state_), terms_(terms) {}
+    : redis(*server.state_->redis), keys(std::move(all_keys)), connection_(server.state_), terms_(terms) {}
 
 TRANCA_INLINE std::string holder_store::checked_key(std::string_view prefix, std::string_view name) {
     constexpr std::size_t max_key_size = 1024 * 1024;
@@ -70,7 +72,7 @@ TRANCA_INLINE std::chrono::nanoseconds holder_store::extend_lease(const std::str
 
 TRANCA_INLINE std::string holder_store::description() const {
     auto result = key;
-    for (const auto& each : lock_keys())
+    for (const auto& each : keys)
         if (each != key) result += ", " + each;
     return result;
 }

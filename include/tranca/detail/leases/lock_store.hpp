@@ -2,7 +2,6 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <tranca/detail/leases/holder_store.hpp>
 
@@ -22,8 +21,6 @@ public:
     arguments extend_command(const std::string& owner) const override;
 
     store_kind kind() const noexcept override { return store_kind::lock; }
-
-    std::vector<std::string> lock_keys() const override { return {key}; }
 
 private:
     std::string ttl_ms_;  // Empty for a naive_lock.

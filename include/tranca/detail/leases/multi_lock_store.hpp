@@ -28,11 +28,8 @@ namespace detail {
 class multi_lock_store final : public holder_store {
 public:
     multi_lock_store(const connection& server, const std::vector<std::string>& names, const lock_options& options)
-        : holder_store(server, options.prefix, names.front(), lease_terms{options.ttl, options.margin}),
-          ttl_ms_(std::to_string(options.ttl.count())) {
-        for (const auto& name : names)
-            keys_.push_back(checked_key(options.prefix, name));
-    }
+        : holder_store(server, keys_for(options.prefix, names), lease_terms{options.ttl, options.margin}),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
 
     // Deletes the keys that are still ours, and returns the worst result that check_and_delete would have for any key.
     arguments release_command(const std::string& owner) const override {
@@ -62,18 +59,21 @@ return 1
 
     store_kind kind() const noexcept override { return store_kind::multi_lock; }
 
-    std::vector<std::string> lock_keys() const override { return keys_; }
-
     /// Returns the command that runs `script` on all keys, with the owner token and the TTL as its arguments.
     [[nodiscard]] arguments eval(std::string_view script, const std::string& owner) const {
-        arguments command{"EVAL", script, keys_.size()};
-        command.insert(command.end(), keys_.begin(), keys_.end());
+        arguments command{"EVAL", script, keys.size()};
+        command.insert(command.end(), keys.begin(), keys.end());
         command.insert(command.end(), {owner, ttl_ms_});
         return command;
     }
 
 private:
-    std::vector<std::string> keys_;
+    [[nodiscard]] static std::vector<std::string> keys_for(std::string_view prefix, std::vector<std::string> names) {
+        for (auto& name : names)
+            name = checked_key(prefix, name);
+        return names;
+    }
+
     std::string ttl_ms_;
 };
 

@@ -50,6 +50,7 @@ public:
         }
     }
 
+    int max_requests() const noexcept override { return max_size_; }
     bool is_thread_safe() const noexcept override { return true; }
 
 private:

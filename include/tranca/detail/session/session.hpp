@@ -43,6 +43,9 @@ public:
     /// Returns whether a reply may be that of a command's second execution.
     [[nodiscard]] virtual bool may_resend() const noexcept { return false; }
 
+    /// Returns how many requests can be in flight at once. An application's pool is assumed to be as large as ours.
+    [[nodiscard]] virtual int max_requests() const noexcept { return 16; }
+
     /// Returns whether requests may run while the application is doing something else with its context or client.
     [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 

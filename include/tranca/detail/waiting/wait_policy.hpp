@@ -29,6 +29,10 @@ public:
         return std::max<clock::duration>(pause, shortest_);
     }
 
+    [[nodiscard]] bool operator==(const poll_schedule& other) const noexcept {
+        return shortest_ == other.shortest_ && longest_ == other.longest_;
+    }
+
 private:
     milliseconds shortest_;
     milliseconds longest_;

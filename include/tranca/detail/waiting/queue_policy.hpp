@@ -1,0 +1,231 @@
+#pragma once
+
+// Decides when each waiting thread of a connection makes its next attempt. Nothing here blocks or reads a clock.
+//
+// If every thread polled, a release would have to wait for a context behind all those polls. So the threads that wait
+// for the same thing form a FIFO queue, in which the first few poll and the others are parked. A queue only postpones
+// or advances attempts, so it cannot affect mutual exclusion.
+
+#include <algorithm>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <tranca/detail/waiting/wait_policy.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// What a thread waits for. Threads with equal terms share a queue, because any of them can poll for the others.
+struct wait_terms {
+    const std::vector<std::string>& keys;
+    std::int64_t limit;  ///< The number of holders, which is 1 for a lock.
+    poll_schedule polling;
+    int max_requests;  ///< The number of requests that the connection can make at once.
+};
+
+class queue_policy {
+    struct queue;
+
+public:
+    /// One waiting thread.
+    struct waiter {
+        explicit waiter(const wait_terms& wanted) noexcept : terms(wanted) {}
+        virtual ~waiter() = default;
+
+        /// Tells the thread that its next attempt may be due earlier than it was told.
+        virtual void notify() noexcept = 0;
+
+        const wait_terms terms;
+        clock::time_point paused_at;
+        clock::duration pause{};
+        std::shared_ptr<queue> line;  ///< Null until the thread has joined.
+        std::list<waiter*>::iterator position;
+        std::optional<clock::time_point> polls_since;  ///< Empty while it is parked.
+        bool is_woken = false;
+        bool is_in_flight = false;
+    };
+
+    /// Joins without an attempt, and returns true, if Redis has only just answered the queue. Otherwise, a thread that
+    /// releases and acquires in a loop would overtake all others.
+    [[nodiscard]] bool join_if_busy(waiter& self, clock::time_point now) {
+        const auto line = find_queue(self.terms);
+        const bool is_busy = line && was_answered(*line, recent_answer, now);
+        if (is_busy) join(self, now);
+        return is_busy;
+    }
+
+    void on_busy(waiter& self, clock::time_point now) {
+        end_attempt(self);
+        if (!self.line) join(self, now);
+        self.line->last_answer = now;
+    }
+
+    void on_failure(waiter& self) noexcept {
+        end_attempt(self);
+        if (self.line) self.line->last_answer.reset();
+    }
+
+    /// Returns when a pausing thread has to ask again, or nothing if it has to make its attempt now.
+    [[nodiscard]] std::optional<clock::time_point> next_check(waiter& self, clock::time_point now) noexcept {
+        if (now < end_of_pause(self)) return end_of_pause(self);
+
+        const int max_in_flight = std::clamp(self.terms.max_requests / 2, 1, max_pollers);  // Holders need the rest.
+        const bool may_poll = self.polls_since && in_flight_ < max_in_flight;
+        if (self.is_woken || may_poll || !was_answered(*self.line, patience, now)) {
+            self.is_woken = false;
+            self.is_in_flight = true;
+            ++in_flight_;
+            return std::nullopt;
+        }
+        self.paused_at = now;
+        if (self.polls_since) self.pause = with_jitter(postponement);
+        return end_of_pause(self);
+    }
+
+    void leave(waiter& self, clock::time_point now) noexcept {
+        end_attempt(self);
+        self.line->waiters.erase(self.position);
+        if (self.line->waiters.empty()) return remove_queue_of(self);
+        promote(*self.line, now);
+        if (self.terms.limit > 1) wake_one(*self.line);  // More permits may be free.
+    }
+
+    /// Wakes a thread whose attempt can follow the release to the server, which saves a round trip. Now and then, that
+    /// thread leaves a gap first, because other processes would otherwise never find the lock free.
+    void on_release_sent(const std::vector<std::string>& keys, clock::time_point now) noexcept {
+        auto gap_end = now;  // A gap on one key of a multi_lock also holds back the waiters for its later keys.
+        for (const auto& key : keys) {
+            const auto found = keys_.find(key);
+            if (found == keys_.end()) continue;
+            auto& released = found->second;
+            const auto streak = now - released.gap_end;
+            if (streak > longest_streak) released.gap_end = now + (std::min)(streak / streak_per_gap, longest_gap);
+            gap_end = (std::max)(gap_end, released.gap_end);
+            released.queues.front()->gap_end = gap_end;
+            wake_one(*released.queues.front());
+        }
+    }
+
+    /// Wakes a thread again, because its attempt may have overtaken the release.
+    void on_release_answered(const std::vector<std::string>& keys, clock::time_point now) noexcept {
+        for (const auto& key : keys) {
+            const auto found = keys_.find(key);
+            if (found == keys_.end()) continue;
+            auto& queues = found->second.queues;
+            for (const auto& each : queues)
+                each->last_answer = now;
+            wake_one(*queues.front());
+            queues.splice(queues.end(), queues, queues.begin());
+        }
+    }
+
+private:
+    // Enough to fill a semaphore quickly, and half of a default pool.
+    static constexpr int max_pollers = 8;
+    // An answer this recent shows that Redis is up. Otherwise, a new wait has to find out, so that it can fail fast.
+    static constexpr milliseconds recent_answer{20};
+    // A queue without an answer for this long may have a stalled thread at its front, so the others try too.
+    static constexpr milliseconds patience{1'000};
+    // While too many polls are in flight, another one is put off as if its wait were a long one.
+    static constexpr milliseconds postponement{50};
+    // Gaps take a tenth of the time. They are saved up, because a thread cannot sleep for a few microseconds, and are
+    // limited, because a long hold should not delay its successor.
+    static constexpr int streak_per_gap = 10;
+    static constexpr clock::duration longest_streak = milliseconds{10};
+    static constexpr clock::duration longest_gap = milliseconds{10};
+
+    struct queue {
+        std::list<waiter*> waiters;
+        std::optional<clock::time_point> last_answer;  // Empty after a failure.
+        clock::time_point gap_end;
+    };
+
+    // A key has several queues if multi_locks overlap or options differ. Its releases wake them in rotation.
+    struct contended_key {
+        std::list<std::shared_ptr<queue>> queues;
+        clock::time_point gap_end;
+    };
+
+    [[nodiscard]] static clock::time_point end_of_pause(const waiter& self) noexcept {
+        if (self.is_woken) return self.line->gap_end;
+        if (!self.polls_since) return self.paused_at + std::max<clock::duration>(self.pause, patience);
+        const auto start = (std::max)(self.paused_at, *self.polls_since);
+        return (std::max)(start + self.pause, self.line->gap_end);
+    }
+
+    [[nodiscard]] static bool was_answered(const queue& line, milliseconds within, clock::time_point now) noexcept {
+        return line.last_answer && now - *line.last_answer < within;
+    }
+
+    [[nodiscard]] std::shared_ptr<queue> find_queue(const wait_terms& own) const noexcept {
+        const auto found = keys_.find(own.keys.front());
+        if (found == keys_.end()) return nullptr;
+        for (const auto& each : found->second.queues) {
+            const auto& other = each->waiters.front()->terms;
+            if (other.limit == own.limit && other.polling == own.polling && other.keys == own.keys) return each;
+        }
+        return nullptr;
+    }
+
+    void join(waiter& self, clock::time_point now) {
+        const auto existing = find_queue(self.terms);
+        const auto line = existing ? existing : std::make_shared<queue>();
+        self.position = line->waiters.insert(line->waiters.end(), &self);
+        self.line = line;
+        promote(*line, now);
+        if (existing) return;
+        // Two threads that alternate get a new queue for each turn, and need gaps too, so a first streak is backdated.
+        const auto streak_start = now - now.time_since_epoch() % longest_streak;
+        for (const auto& key : self.terms.keys) {
+            const auto [entry, is_new] = keys_.try_emplace(key, contended_key{{line}, streak_start});
+            if (!is_new) entry->second.queues.push_back(line);
+        }
+    }
+
+    void remove_queue_of(const waiter& last) noexcept {
+        for (const auto& key : last.terms.keys) {
+            const auto found = keys_.find(key);
+            if (found == keys_.end()) continue;  // join() has run out of memory.
+            found->second.queues.remove(last.line);
+            if (found->second.queues.empty()) keys_.erase(found);
+        }
+    }
+
+    void end_attempt(waiter& self) noexcept {
+        if (self.is_in_flight) --in_flight_;
+        self.is_in_flight = false;
+    }
+
+    // Lets the first parked thread poll if there is room for it.
+    static void promote(queue& line, clock::time_point now) noexcept {
+        const auto is_parked = [](const waiter* each) { return !each->polls_since; };
+        const auto next = std::find_if(line.waiters.begin(), line.waiters.end(), is_parked);
+        if (next == line.waiters.end()) return;
+        const auto pollers = std::distance(line.waiters.begin(), next);
+        if (pollers >= max_pollers || pollers >= (*next)->terms.limit) return;
+        (*next)->polls_since = now;
+        (*next)->notify();
+    }
+
+    static void wake_one(queue& line) noexcept {
+        for (auto* const each : line.waiters) {
+            if (!each->polls_since) return;
+            if (each->is_woken) continue;
+            each->is_woken = true;
+            return each->notify();
+        }
+    }
+
+    std::map<std::string, contended_key> keys_;
+    int in_flight_ = 0;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
