@@ -25,6 +25,15 @@ workload contention(deployment servers, std::int64_t operations) {
             .operations = operations};
 }
 
+// The threads of a busy server want one lock for 2 ms of work each, which allows at most 500 turns a second.
+workload hot_lock(int clients, int threads_per_client) {
+    return {.kind = pattern::turns,
+            .threads = clients * threads_per_client,
+            .clients = clients,
+            .section = std::chrono::microseconds{2'000},
+            .operations = 1'200};
+}
+
 // The baseline's release wakes a waiter only in the workloads that have waiters, and in the read-modify-write.
 library baseline_of(const workload& spec) {
     const bool is_uncontended = spec.kind == pattern::cycles && spec.threads == spec.names;
@@ -32,9 +41,14 @@ library baseline_of(const workload& spec) {
 }
 
 bool add_lock_workloads() {
-    for (const auto& [name, spec] : lock_workloads())
-        add_with_peers(name, spec, {baseline_of(spec), tranca_px_lock()});
-    return true;
+    for (const auto& [name, spec] : lock_workloads()) {
+        auto ours = tranca_px_lock();
+        ours.thread_safe = spec.kind == pattern::turns;  // The threads of a client then share its connection.
+        add_with_peers(name, spec, {baseline_of(spec), ours});
+    }
+    const lock_options equal_pauses{.poll = milliseconds{5}, .max_poll = milliseconds{5}};
+    return add("hot_lock_64x1", lock_workloads().at("hot_lock_64x1"),
+               {tranca_px_lock("tranca_px_lock_5ms", equal_pauses)});
 }
 
 const bool px_locks = add_lock_workloads();
@@ -53,6 +67,9 @@ const std::map<std::string, workload>& lock_workloads() {
         {"separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600}},
         {"contended_mutex", contention(deployment::single, 1600)},
         {"rtt_1ms_contended", contention(deployment::rtt_1ms, 400)},
+        {"hot_lock_1x256", hot_lock(1, 256)},
+        {"hot_lock_4x16", hot_lock(4, 16)},
+        {"hot_lock_64x1", hot_lock(64, 1)},
         {"hand_over", {.kind = pattern::hand_overs, .operations = 100}},
     };
     return by_name;

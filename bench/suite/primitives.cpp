@@ -204,22 +204,32 @@ private:
         "return expiry and tonumber(expiry) > now and 1 or 0");
 };
 
+// A px_lock whose guard starts and joins a thread, although it is released long before its first renewal.
+struct renewed_px_lock {
+    renewed_px_lock(const connection& redis, const std::string& name, const lock_options& options)
+        : lock(redis, name, options) {}
+
+    [[nodiscard]] renewing_guard acquire() const { return renewing_guard{lock.acquire()}; }
+
+    px_lock lock;
+};
+
 template <class Primitive>
-Primitive make_primitive(connection& redis, const std::string& name, const client_settings& settings) {
+Primitive make_primitive(const connection& redis, const std::string& name, const client_settings& settings) {
     if constexpr (std::is_same_v<Primitive, naive_lock>) return {redis, name};
     else if constexpr (std::is_same_v<Primitive, multi_lock>)
         return {redis, {name + ":a", name + ":b"}, {.ttl = settings.lease}};
-    else if constexpr (std::is_constructible_v<Primitive, connection&, std::string>)
-        return {redis, name, {.ttl = settings.lease}};
-    else return {redis, name, settings.limit, {.ttl = settings.lease}};
+    else if constexpr (std::is_base_of_v<counting_semaphore, Primitive>)
+        return {redis, name, settings.limit, {.ttl = settings.lease}};
+    else return {redis, name, {.ttl = settings.lease}};
 }
 
 template <class Primitive, class Baseline>
 bool add_stage(const std::string& title) {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
-        const auto redis = std::make_shared<connection>(settings.servers.front());
+        const connection redis{settings.servers.front()};
         return [=](const std::string& name) {
-            return std::make_unique<tranca_lock<Primitive>>(make_primitive<Primitive>(*redis, name, settings));
+            return std::make_unique<tranca_lock<Primitive>>(make_primitive<Primitive>(redis, name, settings));
         };
     };
     return add("core_" + title, {},
@@ -233,11 +243,12 @@ const bool stages =
     add_stage<clock_semaphore, clock_baseline>("clock_semaphore") &&
     add_stage<fair_semaphore, fair_baseline>("fair_semaphore") &&
     add_stage<guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
-    add_stage<atomic_semaphore, atomic_baseline>("atomic_semaphore");
+    add_stage<atomic_semaphore, atomic_baseline>("atomic_semaphore") &&
+    add_stage<renewed_px_lock, set_nx_lock>("renewing_guard");
 
 // A connection opens another context only when all are busy, so one warm-up cycle per thread could leave some to be
 // opened during the measurement. These threads keep sending until the slowest has completed several round trips.
-void open_contexts(connection& redis, int count) {
+void open_contexts(const connection& redis, int count) {
     constexpr int round_trips = 5;
     std::atomic<int> unfinished{count};
     std::vector<std::jthread> threads;
@@ -252,9 +263,11 @@ void open_contexts(connection& redis, int count) {
 }
 
 lock_factory make_shared_connection(const client_settings& settings) {
-    const auto redis = std::make_shared<connection>(settings.servers.front());
-    open_contexts(*redis, settings.threads);
-    return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
+    const connection redis{settings.servers.front()};
+    open_contexts(redis, settings.threads);
+    return [=](const std::string& name) {
+        return std::make_unique<tranca_lock<px_lock>>(make_primitive<px_lock>(redis, name, settings));
+    };
 }
 
 const bool shared_connection =

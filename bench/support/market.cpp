@@ -180,8 +180,7 @@ std::vector<reply> trader::begin_trade(guard& held, const std::string& offer,
                                        const std::vector<raw_connection::command>& reads) {
     if (!redis_) return pipeline(reads);
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
-    // The book polls every millisecond, without backoff.
-    const px_lock lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}};
+    const px_lock lock{*redis_, name, {.ttl = std::chrono::seconds{120}}};  // Outlasts a pause of the machine.
     if (mode_ != protection::item_read) {
         held = lock.acquire();
         return pipeline(reads);

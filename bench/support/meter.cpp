@@ -56,6 +56,7 @@ void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
     std::sort(latencies_us.begin(), latencies_us.end());
     counters["p50_us"] = latencies_us[latencies_us.size() / 2];
     counters["p99_us"] = latencies_us[latencies_us.size() * 99 / 100];
+    counters["max_us"] = latencies_us.back();
 }
 
 meter::snapshot meter::take_snapshot() {

@@ -35,6 +35,7 @@ std::string sanitized(std::string text) {
 
 const char* name_of(pattern kind) {
     if (kind == pattern::hand_overs) return "hand_overs";
+    if (kind == pattern::turns) return "turns";
     if (kind == pattern::updates) return "updates";
     return kind == pattern::renewals ? "renewals" : "cycles";
 }

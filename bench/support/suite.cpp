@@ -45,6 +45,12 @@ void show_progress(const std::string& name) {
 
 bool is_steady_run() { return std::getenv("TRANCA_BENCH_STEADY") != nullptr; }
 
+// A long wait shows only in a run of several seconds, so these are repeated less often than the others.
+int hot_lock_repetitions() {
+    const char* const count = std::getenv("TRANCA_BENCH_HOT_LOCK_REPETITIONS");
+    return count != nullptr ? std::max(std::atoi(count), 1) : 1;
+}
+
 // Waits up to five seconds for CPU steal to stop, since it tends to come in bursts of a few seconds.
 void wait_for_quiet_host() {
     for (int attempt = 0; attempt < 50; ++attempt) {
@@ -121,6 +127,7 @@ benchmark::internal::Benchmark* add_workload(
         measure_trial(state, {spec, servers_of(spec.servers), prefix});
     });
     if (spec.operations > 0) registered->Iterations(spec.operations);
+    if (spec.kind == pattern::turns) registered->Repetitions(hot_lock_repetitions());
     if (spec.kind == pattern::hand_overs) {
         registered->UseManualTime();
     } else {

@@ -31,8 +31,7 @@ private:
 /// A px_lock that can also update data, which it does with reading() and commit().
 class committing_px_lock final : public tranca_lock<px_lock> {
 public:
-    committing_px_lock(connection& redis, const std::string& name, const client_settings& settings)
-        : tranca_lock(px_lock{redis, name, {.ttl = settings.lease}}) {}
+    using tranca_lock::tranca_lock;
 
     bool increment(const std::string& key) override {
         auto held = primitive_.reading({{"GET", key}}).acquire();
@@ -45,13 +44,17 @@ public:
     }
 };
 
-/// Returns px_lock with its default pauses and one connection per thread.
-inline library tranca_px_lock() {
-    const auto make_client = [](const client_settings& settings) -> lock_factory {
-        const auto redis = std::make_shared<connection>(settings.servers.front());
-        return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
+/// Returns px_lock with one connection per thread. The workload sets the TTL.
+inline library tranca_px_lock(const std::string& title = "tranca_px_lock", const lock_options& polling = {}) {
+    const auto make_client = [=](const client_settings& settings) -> lock_factory {
+        const connection redis{settings.servers.front()};
+        auto options = polling;
+        options.ttl = settings.lease;
+        return [=](const std::string& name) {
+            return std::make_unique<committing_px_lock>(px_lock{redis, name, options});
+        };
     };
-    return {.name = "tranca_px_lock", .make_client = make_client, .thread_safe = false};
+    return {.name = title, .make_client = make_client, .thread_safe = false};
 }
 
 }  // namespace tranca::bench

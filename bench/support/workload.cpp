@@ -75,16 +75,37 @@ public:
 private:
     void contend(lock& subject, std::size_t thread) {
         auto& holders = holders_[thread % holders_.size()];
-        cycle(subject, holders);  // Connects and loads the scripts before timing starts.
+        // Connects and loads the scripts before timing starts.
+        if (spec_.kind == pattern::turns) take_turn(subject, holders, 0us);
+        else cycle(subject, holders);
         ready_.count_down();
         started_.wait();
         while (begun_++ < spec_.operations) {
-            const auto start = clock::now();
-            cycle(subject, holders);
-            latencies_us_[thread].push_back(microseconds_of(clock::now() - start));
+            const auto latency = spec_.kind == pattern::turns ? take_turn(subject, holders, spec_.section)
+                                                              : timed_cycle(subject, holders);
+            latencies_us_[thread].push_back(microseconds_of(latency));
         }
         finished_.count_down();
         timer_stopped_.wait();  // Exiting 512 threads takes milliseconds, which must not be measured.
+    }
+
+    // Returns the time spent waiting.
+    clock::duration take_turn(lock& subject, std::atomic<int>& holders, std::chrono::microseconds work) {
+        const auto start = clock::now();
+        subject.acquire();
+        const auto wait = clock::now() - start;
+        if (++holders > spec_.limit) ++overlaps_;
+        std::this_thread::sleep_for(work);
+        --holders;
+        if (!subject.release()) ++lost_;
+        std::this_thread::sleep_for(10 * work);
+        return wait;
+    }
+
+    clock::duration timed_cycle(lock& subject, std::atomic<int>& holders) {
+        const auto start = clock::now();
+        cycle(subject, holders);
+        return clock::now() - start;
     }
 
     void cycle(lock& subject, std::atomic<int>& holders) {

@@ -23,6 +23,9 @@ enum class pattern {
     /// A variant of `cycles` with one lock, whose critical section increments trial::counter_key() with GET and SET.
     /// Each thread performs one additional operation before timing starts.
     updates,
+    /// A variant of `cycles` for a hot lock. A holder sleeps for `section`, and then ten times as long before its next
+    /// acquire. The latency of an operation is only its wait, and the run lasts until every wait has ended.
+    turns,
 };
 
 struct workload {

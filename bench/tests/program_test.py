@@ -67,7 +67,7 @@ class WholeSuite(unittest.TestCase):
 
     def test_core_primitives_send_as_many_commands_as_their_baselines(self):
         stages = [workload for workload in self.results if workload.startswith("core") and workload != "core_shared_connection"]
-        self.assertEqual(len(stages), 9)
+        self.assertEqual(len(stages), 10)
         for stage in stages:
             ours, baseline = self.results[stage]["tranca"], self.results[stage][BASELINE]
             self.assertEqual(ours["socket_reads"], baseline["socket_reads"], stage)
@@ -91,6 +91,12 @@ class WholeSuite(unittest.TestCase):
     def test_read_modify_write_takes_the_fewest_round_trips(self):
         for library, round_trips in (BASELINE, 2), ("tranca_px_lock", 2), ("tranca", 3):
             self.assertEqual(round(self.results["read_modify_write_1"][library]["socket_reads"]), round_trips)
+
+    def test_threads_of_a_hot_lock_share_their_connection_and_report_their_waits(self):
+        self.assertLessEqual(self.results["hot_lock_1x256"]["tranca_px_lock"]["connections"], 16)
+        report = summarize(self.addCleanup, json.loads(self.path.read_text()))
+        for row in "1 x 256, px_lock", "4 x 16, managed::mutex", "64 x 1, px_lock, polling every 5 ms":
+            self.assertRegex(report, row + r"[ *]+\d+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
 
     def test_permits_are_held_for_5_ms(self):
         self.assertGreater(self.results["contended_semaphore_5ms"]["tranca"]["real_time"], 1000)

@@ -5,6 +5,7 @@ import io.netty.channel.nio.NioEventLoopGroup;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.*;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.redisson.Redisson;
 import org.redisson.api.RBucket;
@@ -87,16 +88,23 @@ public class Peer {
         return thread;
     }
 
-    void cycle(RLock lock, AtomicInteger holders, RBucket<String> counter) {
+    /** Returns the latency of one operation, and is followed by a pause in the pattern "turns". */
+    long cycle(RLock lock, AtomicInteger holders, RBucket<String> counter, long section) {
+        long start = System.nanoTime();
         lock.lock();
+        long wait = System.nanoTime() - start;
         if (holders.incrementAndGet() > 1) overlaps.incrementAndGet();
-        for (long start = System.nanoTime(); System.nanoTime() - start < sectionNanos; ) {}
+        if (pattern.equals("turns")) LockSupport.parkNanos(section);
+        while (System.nanoTime() - start < wait + section) {}
         if (pattern.equals("updates")) {
             String value = Objects.requireNonNullElse(counter.get(), "0"); // The warm-up starts without a counter.
             counter.set(Long.toString(Long.parseLong(value) + 1));
         }
         holders.decrementAndGet();
         release(lock);
+        if (!pattern.equals("turns")) return System.nanoTime() - start;
+        LockSupport.parkNanos(10 * section);
+        return wait;
     }
 
     void cycles() throws InterruptedException {
@@ -113,14 +121,10 @@ public class Peer {
             AtomicInteger holders = holdersOfName.get(i % names);
             List<Long> latencies = latencyNanos.get(i);
             contenders.add(startThread(() -> {
-                cycle(lock, holders, counter);
+                cycle(lock, holders, counter, 0);
                 ready.countDown();
                 started.acquireUninterruptibly();
-                while (begun.getAndIncrement() < operations) {
-                    long start = System.nanoTime();
-                    cycle(lock, holders, counter);
-                    latencies.add(System.nanoTime() - start);
-                }
+                while (begun.getAndIncrement() < operations) latencies.add(cycle(lock, holders, counter, sectionNanos));
                 finished.countDown();
                 timed.acquireUninterruptibly();
             }));
@@ -177,7 +181,7 @@ public class Peer {
     /** Runs the workload and returns the result line of the protocol. */
     String run() throws InterruptedException {
         switch (pattern) {
-            case "cycles", "updates" -> cycles();
+            case "cycles", "updates", "turns" -> cycles();
             case "hand_overs" -> handOvers();
             default -> renewals();
         }

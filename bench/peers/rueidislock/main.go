@@ -38,7 +38,7 @@ type trial struct {
 	server                              rueidis.ClientOption
 	threads, clients, names, operations int
 	section, lease                      time.Duration
-	prefix                              string
+	pattern, prefix                     string
 
 	overlaps, lost atomic.Int64
 	latencies      [][]time.Duration // Indexed by thread.
@@ -105,18 +105,29 @@ func (t *trial) increment(client rueidis.Client) {
 	}
 }
 
-func (t *trial) cycle(client, name int, holders *atomic.Int32) {
+// cycle returns the latency of one operation, and is followed by a pause in the pattern "turns".
+func (t *trial) cycle(client, name int, holders *atomic.Int32, section time.Duration) time.Duration {
+	start := time.Now()
 	release := t.acquire(t.lockers[client], name)
+	wait := time.Since(start)
 	if holders.Add(1) > 1 {
 		t.overlaps.Add(1)
 	}
-	for start := time.Now(); time.Since(start) < t.section; {
+	if t.pattern == "turns" {
+		time.Sleep(section)
+	}
+	for time.Since(start) < wait+section {
 	}
 	if t.dataClients != nil {
 		t.increment(t.dataClients[client])
 	}
 	holders.Add(-1)
 	release()
+	if t.pattern != "turns" {
+		return time.Since(start)
+	}
+	time.Sleep(10 * section)
+	return wait
 }
 
 func (t *trial) cycles() {
@@ -131,13 +142,11 @@ func (t *trial) cycles() {
 	for i := range t.threads {
 		client, name := i%t.clients, i%t.names
 		threads.Go(func() {
-			t.cycle(client, name, &holders[name])
+			t.cycle(client, name, &holders[name], 0)
 			ready.Done()
 			<-started
 			for int(begun.Add(1)) <= t.operations {
-				start := time.Now()
-				t.cycle(client, name, &holders[name])
-				t.latencies[i] = append(t.latencies[i], time.Since(start))
+				t.latencies[i] = append(t.latencies[i], t.cycle(client, name, &holders[name], t.section))
 			}
 		})
 	}
@@ -234,12 +243,11 @@ func main() {
 	for {
 		server.InitAddress = []string{net.JoinHostPort(readLine(), readLine())}
 		t := &trial{server: server}
-		var pattern string
-		fmt.Sscan(readLine(), &pattern, &t.threads, &t.clients, &t.names, &t.section, &t.lease, &t.operations, &t.prefix)
+		fmt.Sscan(readLine(), &t.pattern, &t.threads, &t.clients, &t.names, &t.section, &t.lease, &t.operations, &t.prefix)
 		t.section *= time.Microsecond
 		t.lease *= time.Millisecond
 		t.latencies = make([][]time.Duration, t.threads)
-		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "renewals": t.renewals, "updates": t.updates}[pattern]()
+		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "renewals": t.renewals, "updates": t.updates, "turns": t.cycles}[t.pattern]()
 		for _, locker := range t.lockers {
 			locker.Close()
 		}
