@@ -10,6 +10,7 @@
 
 #include <tranca/adapter.hpp>
 #include <tranca/connection.hpp>
+#include <tranca/event.hpp>
 #include <tranca/guard.hpp>
 #include <tranca/lockable.hpp>
 #include <tranca/renewing_guard.hpp>

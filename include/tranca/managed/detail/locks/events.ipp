@@ -14,28 +14,6 @@
 
 namespace tranca::inline TRANCA_ABI::managed {
 
-std::string_view to_string(event::kind type) noexcept {
-    switch (type) {
-    case event::kind::release_expired: return "release_expired";
-    case event::kind::release_taken: return "release_taken";
-    case event::kind::release_unknown: return "release_unknown";
-    case event::kind::lease_lost: return "lease_lost";
-    case event::kind::renewal_refused: return "renewal_refused";
-    case event::kind::server_unavailable: return "server_unavailable";
-    case event::kind::asked: return "asked";
-    case event::kind::acquired: return "acquired";
-    case event::kind::busy: return "busy";
-    case event::kind::failed: return "failed";
-    case event::kind::in_doubt: return "in_doubt";
-    case event::kind::released: return "released";
-    case event::kind::renewed: return "renewed";
-    case event::kind::background_error: return "background_error";
-    case event::kind::topology_changed: return "topology_changed";
-    case event::kind::discovery_failed: return "discovery_failed";
-    }
-    return "unknown";
-}
-
 namespace {
 
 using namespace std::chrono_literals;

@@ -4,24 +4,6 @@
 
 #include <tranca/managed/detail/util/scope_exit.hpp>
 
-namespace tranca::inline TRANCA_ABI::managed {
-
-bool is_failure(event::kind type) noexcept {
-    switch (type) {
-    case event::kind::release_expired:
-    case event::kind::release_taken:
-    case event::kind::release_unknown:
-    case event::kind::lease_lost:
-    case event::kind::renewal_refused:
-    case event::kind::background_error:
-    case event::kind::discovery_failed:
-    case event::kind::server_unavailable: return true;
-    default: return false;
-    }
-}
-
-}  // namespace tranca::inline TRANCA_ABI::managed
-
 namespace tranca::inline TRANCA_ABI::managed::detail {
 
 void event_dispatcher::deliver(const event& reported) noexcept try {
