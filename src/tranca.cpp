@@ -13,6 +13,7 @@
 #include <tranca/detail/leases/holder_store.ipp>
 #include <tranca/detail/leases/lock_store.ipp>
 #include <tranca/detail/leases/lockable_state.ipp>
+#include <tranca/detail/leases/reporters.ipp>
 #include <tranca/detail/protocol/arguments.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/protocol/options.ipp>

@@ -60,11 +60,7 @@ public:
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
     guard try_acquire() const {
-        try {
-            return run_attempt(true);
-        } catch (const error& failure) {
-            throw store_->cannot("acquire", failure);
-        }
+        return with_events([this] { return try_acquire_without_events(*this); });
     }
 
     /// Makes an attempt, and repeats it until it succeeds or `wait` has passed.
@@ -87,30 +83,7 @@ public:
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Clock, class Duration, class Stop = detail::never_stop>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
-        detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
-        detail::local_waiter waiter{store_->waiters(),
-                                    {store_->keys, max_holders(), polling_, store_->redis.max_requests()}};
-        const bool is_known_to_be_busy = waiter.join_if_busy();
-        if (is_known_to_be_busy) {
-            waiting.on_busy();
-            waiter.pause_for(polling_.pause_after({}), deadline, stop);
-        }
-        while (!stop.stop_requested()) {
-            try {
-                guard held = run_attempt(false);
-                if (!held.empty()) return held;
-                waiter.on_busy();
-                waiting.on_busy();
-            } catch (const error& failure) {
-                waiter.on_failure();
-                waiting.on_failure(store_->cannot("acquire", failure));
-            }
-            if (stop.stop_requested()) break;
-            const auto pause = waiting.next_pause(waiter.time_polling(), detail::time_left_until(deadline));
-            if (!pause) break;
-            waiter.pause_for(*pause, deadline, stop);
-        }
-        return {};
+        return with_events([&] { return wait_until(deadline, stop); });
     }
 
     /// Releases a lock that any thread or process has detached from its guard. Takes one round trip.
@@ -193,6 +166,8 @@ protected:
         }
     }
 
+    static guard try_acquire_without_events(const acquirable& primitive);
+
     static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
 
     /// Releases a new guard and throws errc::timeout if its lease has already ended.
@@ -201,6 +176,51 @@ protected:
 
 private:
     friend class detail::lockable_state;
+
+    /// Does the work of try_acquire_until(), without its events.
+    template <class Deadline, class Stop>
+    guard wait_until(Deadline deadline, const Stop& stop) const {
+        detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
+        detail::local_waiter waiter{store_->waiters(),
+                                    {store_->keys, max_holders(), polling_, store_->redis.max_requests()}};
+        const bool is_known_to_be_busy = waiter.join_if_busy();
+        if (is_known_to_be_busy) {
+            waiting.on_busy();
+            waiter.pause_for(polling_.pause_after({}), deadline, stop);
+        }
+        while (!stop.stop_requested()) {
+            try {
+                guard held = run_attempt(false);
+                if (!held.empty()) return held;
+                waiter.on_busy();
+                waiting.on_busy();
+            } catch (const error& failure) {
+                waiter.on_failure();
+                waiting.on_failure(store_->cannot("acquire", failure));
+            }
+            if (stop.stop_requested()) break;
+            const auto pause = waiting.next_pause(waiter.time_polling(), detail::time_left_until(deadline));
+            if (!pause) break;
+            waiter.pause_for(*pause, deadline, stop);
+        }
+        return {};
+    }
+
+    /// Calls `acquire`, and reports its events. Those of the hold are then up to the guard.
+    template <class Acquire>
+    guard with_events(const Acquire& acquire) const {
+        if (!store_->event_handler()) return acquire();
+        detail::acquire_reporter reporter{*store_};
+        try {
+            guard held = acquire();
+            if (held.empty()) reporter.on_busy();
+            else held.lease_.events = reporter.on_acquired();
+            return held;
+        } catch (const error& failure) {
+            reporter.on_failure(failure);
+            throw;
+        }
+    }
 
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;

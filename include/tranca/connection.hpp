@@ -16,6 +16,7 @@
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/recovery/recovery.hpp>
 #include <tranca/detail/waiting/local_queues.hpp>
+#include <tranca/event.hpp>
 #include <tranca/options.hpp>
 #include <tranca/reply.hpp>
 
@@ -32,6 +33,7 @@ struct connection_state {
     const std::shared_ptr<session> redis;
     recovery_state failures;
     process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
+    std::function<void(const event&)> on_event;
 };
 
 }  // namespace detail
@@ -101,6 +103,17 @@ public:
 
     /// Makes this handle refer to the pool of another. Existing locks and guards keep the previous one.
     connection& operator=(const connection&) = default;
+
+    /// Sets the function that receives the events of all locks on this connection and its copies, which is how an
+    /// application learns that its work has outlasted a TTL. Call this before the connection is used.
+    ///
+    /// Each acquire reports `asked` and one outcome. Each `acquired` is followed by at most one `lease_lost`, and then by
+    /// exactly one of `released`, `release_expired`, `release_taken` and `release_unknown`. Polls, renewals, operations on
+    /// a detached token and the guards that a forked child inherits report nothing.
+    ///
+    /// @param handler A thread-safe function, which runs on the thread of the operation and so delays it. It may use the
+    ///     connection, but must not own a copy of it or a lock on it, because it lives as long as the pool.
+    void on_event(std::function<void(const event&)> handler) const { state_->on_event = std::move(handler); }
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
     /// this only to detect a bad configuration early.

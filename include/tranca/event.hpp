@@ -11,25 +11,23 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// An event that a client reports to client_options::on_event. Its string views are valid only during that call.
+/// An event that is reported to connection::on_event() or managed::client_options::on_event. Its string views are valid
+/// only during that call.
 ///
 /// @code
 /// #include <iostream>
 ///
-/// const auto log_failures = [](const tranca::managed::event& e) {
-///     if (is_failure(e.type)) std::cerr << to_string(e.type) << " " << e.key << ": " << e.detail << std::endl;
-/// };
-/// tranca::managed::client monitored{url, {.on_event = log_failures}};
+/// connection.on_event([](const tranca::event& e) {
+///     if (is_failure(e.type)) std::cerr << to_string(e.type) << ' ' << e.key << ": " << e.detail << '\n';
+/// });
 /// @endcode
 ///
 /// Installing a handler does not change any request or result. Each event is reported at most once, never while the
-/// library holds an internal mutex, and without passwords or owner tokens.
-///
-/// The handler may run on any thread, so it must be thread-safe. Its exceptions are ignored. A slow handler delays
-/// either the call that reports the event or the client's later events. Unless the event is a failure, it also delays
-/// asynchronous completions. It never delays lease renewal or guard::lost().
+/// library holds an internal mutex, and without passwords or owner tokens. The handler may run on any thread, so it
+/// must be thread-safe. Its exceptions are ignored.
 struct event {
-    /// The type of an event. The numeric values are stable, but later versions may add more.
+    /// The type of an event. The numeric values are stable, but later versions may add more. A connection reports only
+    /// `asked`, the outcomes of an acquire and of a release, and `lease_lost`.
     enum class kind {
         /// A release found that the lease had already expired.
         release_expired = 0,
@@ -52,7 +50,7 @@ struct event {
         failed = 10,
         /// The acquire failed, and it is not known whether it took effect.
         in_doubt = 11,
-        /// The holder released or abandoned the lock while its lease was valid.
+        /// The holder released, committed, detached or abandoned the lock while its lease was valid.
         released = 12,
         /// A lease was renewed in the background.
         renewed = 13,
@@ -67,7 +65,7 @@ struct event {
     /// The type of the event, which determines which other fields are set.
     kind type;
 
-    /// The Redis key of the lock.
+    /// The Redis key of the lock, which is the first in sorted order if it has several.
     std::string_view key;
 
     /// The reason for a failure, or a description of a topology change.

@@ -8,10 +8,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/reporters.hpp>
 #include <tranca/release_result.hpp>
 
 namespace tranca {
@@ -52,7 +54,7 @@ public:
         return *this;
     }
 
-    /// Calls release().
+    /// Calls release(), whose outcome then reaches only connection::on_event().
     ~guard() { release(); }
 
     /// Returns whether the lock is held and its lease has not expired. This reads only the local clock, so it does not
@@ -107,9 +109,10 @@ public:
     /// @return true on success, or false if the lock has been lost. The guard is then false too.
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     bool extend() {
-        if (!*this) return false;
-        lease_.end = store_->extend_lease(lease_.owner);
-        return static_cast<bool>(*this);
+        if (*this) lease_.end = store_->extend_lease(lease_.owner);
+        if (*this) return true;
+        report_loss("the lease had ended before it was extended");
+        return false;
     }
 
     /// Runs commands atomically, and only if Redis still has this guard's lock. Unlike `if (held)` followed by a write,
@@ -154,7 +157,12 @@ public:
     release_result release() noexcept;
 
     /// Gives up the guard without releasing the lock, which then remains until its TTL ends.
-    void abandon() noexcept { lease_.is_released = true; }
+    void abandon() noexcept {
+        if (is_released()) return;
+        const auto result = *this ? release_result::released : release_result::expired;
+        lease_.is_released = true;
+        lease_.events.on_release(*store_, result);
+    }
 
     /// Gives up the guard without releasing the lock, for code that passes a token around instead.
     ///
@@ -188,6 +196,7 @@ private:
         bool may_release_later;     // A failed release is still to be handed to the connection.
         std::optional<reply> replies;
         std::optional<std::uint64_t> fence;
+        detail::hold_reporter events;
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end,
@@ -203,7 +212,13 @@ private:
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);
     reply send_transaction(const detail::guarded_transaction& script);
+    release_result run_release();
     detail::ownership send_release();
+    release_result postpone_release(std::string_view reason) noexcept;
+
+    void report_loss(std::string_view reason) noexcept {
+        if (!is_released()) lease_.events.on_loss(*store_, reason);
+    }
 
     std::shared_ptr<const detail::holder_store> store_;
     lease lease_{};

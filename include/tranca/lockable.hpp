@@ -82,22 +82,11 @@ public:
     /// @throws error as acquirable::try_acquire_until() does.
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> deadline) {
-        auto& state = *state_;  // exit() may destroy this object during the wait.
-        const bool has_turn = state.take_turn(detail::time_left_until(deadline));
-        if (!has_turn) return false;
-        try {
-            renewing_guard held{state.primitive().try_acquire_until(deadline)};
-            const bool is_held = !held.empty();
-            if (is_held) state.keep(std::move(held));
-            else state.end_turn();
-            return is_held;
-        } catch (...) {
-            state.end_turn();
-            throw;
-        }
+        return state_->try_lock_until(deadline);
     }
 
-    /// Releases the lock, which the caller must hold, as the destructor of a guard does, so a failure or a lost lease is not reported.
+    /// Releases the lock, which the caller must hold, as the destructor of a guard does, so a failure or a lost
+    /// lease is reported only as an event.
     void unlock() noexcept { state_->end_turn(); }
 
     /// Checks without a round trip that the calling thread has locked the adapter, and that its lease has not ended.

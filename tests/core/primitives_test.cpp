@@ -1,5 +1,6 @@
 // The behavior that all primitives share.
 #include "core/core_fixture.hpp"
+#include "core/event_recorder.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
@@ -12,7 +13,7 @@ static_assert(!std::is_constructible_v<bool, guard>, "a temporary guard would re
 template <class Lock>
 class Primitive : public core_fixture {
 protected:
-    [[nodiscard]] static Lock make_on(connection& through, const lock_options& options = {},
+    [[nodiscard]] static Lock make_on(const connection& through, const lock_options& options = {},
                                       const std::string& name = "thing") {
         if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
         else if constexpr (is_multi_lock) return {through, {name, name + " too"}, options};
@@ -149,6 +150,77 @@ TYPED_TEST(Primitive, StopsWaitingOnRequest) {
     this->proxy.forget_commands();
     EXPECT_TRUE(fails_with(errc::stopped, this->quoted_key, [&] { return this->lock.acquire(stop); }));
     EXPECT_THAT(this->proxy.commands(), IsEmpty());
+}
+
+TYPED_TEST(Primitive, ReportsEachOutcomeOfAnAcquire) {
+    const connection impatient{options_for(this->proxy.where(), 500ms)};
+    event_recorder events{impatient};
+    const auto observed = this->make_on(impatient);
+    auto held = this->rival.acquire();
+    EXPECT_TRUE(observed.try_acquire().empty());
+    EXPECT_TRUE(observed.try_acquire_for(200ms).empty());
+    EXPECT_GE(events.entries().back().elapsed, 200ms);
+    std::stop_source canceled;
+    canceled.request_stop();
+    EXPECT_THROW(static_cast<void>(observed.acquire(canceled.get_token())), error);
+    EXPECT_EQ(events.take(), "asked busy asked busy asked busy");
+
+    held.release();
+    held = observed.acquire();
+    EXPECT_EQ(events.entries().back().key, observed.main_key());
+    EXPECT_EQ(events.take(), "asked acquired");
+    held.release();
+    EXPECT_EQ(events.take(), "released");
+
+    this->proxy.hold_reply(this->grant());
+    this->proxy.refuse_connections();
+    EXPECT_TRUE(error_of([&] { return observed.acquire(); }).in_doubt());
+    const auto failure = error_of([&] { return observed.try_acquire(); });
+    EXPECT_EQ(events.entries().back().detail, failure.what());
+    EXPECT_EQ(events.take(), "asked in_doubt asked failed");
+}
+
+TYPED_TEST(Primitive, ReportsEachEndOfAHoldOnce) {
+    event_recorder events{this->proxied};
+    const auto events_of = [&](const std::function<void(guard&)>& end) {
+        {
+            auto held = this->lock.acquire();
+            EXPECT_EQ(events.take(), "asked acquired");
+            end(held);
+        }
+        this->raw.flush();
+        return events.take();
+    };
+    const auto lose = [&](guard& held) {
+        this->raw.flush();
+        EXPECT_FALSE(held.extend() || held.extend());
+    };
+    EXPECT_EQ(events_of([](guard& held) { EXPECT_TRUE(held.extend()); }), "released");
+    EXPECT_EQ(events_of([](guard& held) { held.release(); }), "released");
+    EXPECT_EQ(events_of([](guard& held) { held.abandon(); }), "released");
+    EXPECT_EQ(events_of([&](guard& held) { this->lock.release(held.detach()); }), "released");
+    EXPECT_EQ(events_of([](guard& held) { const renewing_guard renewed{std::move(held)}; }), "released");
+    EXPECT_EQ(events_of([&](guard&) { this->raw.flush(); }), "release_expired");
+    EXPECT_EQ(events_of(lose), "lease_lost release_expired");
+    EXPECT_EQ(events_of([&](guard& held) { lose(held), held.abandon(); }), "lease_lost release_expired");
+    if (this->is_lock) {
+        const auto commit = [](guard& held) { return held.commit({{"INCR", "done"}}); };
+        const auto steal = [&](guard&) { this->raw.checked_command({"SET", this->lock.main_key(), "another"}); };
+        const auto commit_too_late = [&](guard& held) {
+            steal(held);
+            EXPECT_THROW(commit(held), lease_lost);
+        };
+        EXPECT_EQ(events_of(commit), "released");
+        EXPECT_EQ(events_of(steal), "release_taken");
+        EXPECT_EQ(events_of(commit_too_late), "lease_lost release_taken");
+    }
+    const auto fail_before_the_destructor_succeeds = [&](guard& held) {
+        this->proxy.refuse_connections();
+        this->proxy.reset_connections();
+        EXPECT_EQ(held.release(), release_result::unknown);
+        this->proxy.accept_connections();
+    };
+    EXPECT_EQ(events_of(fail_before_the_destructor_succeeds), "release_unknown");
 }
 
 TYPED_TEST(Primitive, NeverReleasesOrExtendsTheLockOfItsSuccessor) {
@@ -320,6 +392,16 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
 }
 
 // The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
+TYPED_TEST(Lease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
+    event_recorder events{this->proxied};
+    {
+        const auto held = this->make_on(this->proxied, {1s}).acquire();
+        std::this_thread::sleep_for(1'500ms);
+    }
+    EXPECT_GE(events.entries().back().elapsed, 1'500ms);
+    EXPECT_EQ(events.take(), "asked acquired release_expired");
+}
+
 TYPED_TEST(Lease, LeavesAMarginAndAnAllowanceForDrift) {
     const auto expect_lease_of = [&](milliseconds expected, const lock_options& options) {
         const auto before = clock::now();

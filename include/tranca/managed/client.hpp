@@ -49,6 +49,9 @@ struct client_options {
     /// locks and its guards are destroyed, no call is running or will start, and events that were still queued are
     /// dropped. The last of those destructors waits for calls on other threads, so do not hold anything that the
     /// handler needs.
+    ///
+    /// A slow handler delays either the call that reports the event or the client's later events. Unless the event is a
+    /// failure, it also delays asynchronous completions. It never delays lease renewal or guard::lost().
     std::function<void(const event&)> on_event{};
 
     /// The number of idle connections that stay in the pool for client::command(), fenced values and the `replicas`

@@ -33,7 +33,7 @@ using tranca::to_string;
 /// @endcode
 ///
 /// This class is thread-safe, and recording an event never blocks or allocates. Copies share their counts, and several
-/// clients may use the same object.
+/// clients and connections may use the same object.
 ///
 /// **Limits**
 /// - Metrics are kept per group of keys rather than per key.

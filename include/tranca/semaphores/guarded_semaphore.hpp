@@ -98,7 +98,7 @@ private:
         const bool may_be_free_now = store().unconfirmed().finished_count() != earlier_releases;
         if (is_full && !may_be_free_now) return guard{};
 
-        guard locked = lock_.try_acquire();
+        guard locked = try_acquire_without_events(lock_);
         if (locked.empty()) return std::nullopt;
         guard permit = attempt();
 

@@ -75,5 +75,52 @@ TEST_F(ManagedLocks, MutexSharesItsKeyWithPxLock) {
     EXPECT_TRUE(tranca::px_lock(redis, "thing").try_acquire().empty());
 }
 
+TEST_F(CoreConnection, LeavesNoWaiterAndNoHolderInTheCountersAfterARunWithFaults) {
+    const counters metrics;
+    const tranca::connection faulty{options_for(proxy.where(), 300ms)};
+    faulty.on_event(metrics);
+    std::atomic<std::uint64_t> next_seed{seed("counters")};
+    const deadline end{5s};
+    const auto work = [&] {
+        std::mt19937_64 random{++next_seed};
+        const auto hold = [&](auto held) {
+            std::this_thread::sleep_for(random() % 10 == 0 ? 400ms : 5ms);
+            const auto way = random() % 4;
+            if (way == 0) held.commit({{"INCR", "done"}});
+            if (way == 1) held.extend();
+            if (way == 2) static_cast<void>(held.detach());
+        };
+        while (!end.expired()) {
+            static_cast<void>(thrown_by([&] {
+                auto held = px_lock{faulty, std::to_string(random() % 16), {300ms}}.try_acquire_for(100ms);
+                if (random() % 2 == 0) hold(std::move(held));
+                else hold(renewing_guard{std::move(held)});
+            }));
+            std::this_thread::sleep_for(5ms);
+        }
+    };
+    {
+        const joining_thread workers{[&] { run_on_threads(8, work); }};
+        while (!end.expired()) {
+            proxy.swallow_reply();
+            std::this_thread::sleep_for(200ms);
+            raw.flush();
+            proxy.refuse_connections();
+            proxy.reset_connections();
+            std::this_thread::sleep_for(200ms);
+            proxy.pass();
+        }
+    }
+    using enum event::kind;
+    EXPECT_GT(metrics.count(failed), 0U);
+    EXPECT_GT(metrics.count(lease_lost), 0U);
+    EXPECT_EQ(metrics.count(asked),
+              metrics.count(acquired) + metrics.count(busy) + metrics.count(failed) + metrics.count(in_doubt));
+    EXPECT_EQ(metrics.count(acquired), metrics.count(released) + metrics.count(release_expired) +
+                                           metrics.count(release_taken) + metrics.count(release_unknown));
+    EXPECT_EQ(metrics.waiting(), 0U);
+    EXPECT_EQ(metrics.held(), 0U);
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -5,6 +5,14 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
+TRANCA_INLINE guard acquirable::try_acquire_without_events(const acquirable& primitive) {
+    try {
+        return primitive.run_attempt(true);
+    } catch (const error& failure) {
+        throw primitive.store_->cannot("acquire", failure);
+    }
+}
+
 TRANCA_INLINE void acquirable::require_unexpired(guard& held) {
     if (!is_expired(held)) return;
     const bool may_remain = held.release() == release_result::unknown;

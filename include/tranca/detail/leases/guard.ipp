@@ -17,12 +17,17 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
         const auto result = send_transaction(script);
         detail::require_all_succeeded(result[0], commands);
         lease_.is_released = result[1].succeeded();
-        if (lease_.is_released) store_->waiters().on_release_answered(store_->keys);
+        if (lease_.is_released) {
+            store_->waiters().on_release_answered(store_->keys);
+            lease_.events.on_release(*store_, release_result::released);
+        }
         if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
         return result[0];
-    } catch (const lease_lost&) {
+    } catch (const lease_lost& loss) {
+        report_loss(loss.text());
         throw;
     } catch (const error& failure) {
+        if (!*this) report_loss(failure.what());
         throw store_->cannot("run a transaction under", failure);
     }
 }
@@ -50,21 +55,34 @@ TRANCA_INLINE release_result guard::release() noexcept {
         lease_.end = detail::os::time_with_suspensions();
     }
     try {
-        store_->waiters().on_release_sent(store_->keys);
-        const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
-        lease_.is_released = true;
-        store_->waiters().on_release_answered(store_->keys);
-
-        if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
-        const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();
-        if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
-        return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
+        const auto result = run_release();
+        lease_.events.on_release(*store_, result);
+        return result;
+    } catch (const error& failure) {
+        return postpone_release(failure.what());
     } catch (...) {
-        if (lease_.may_release_later) store_->release_later(lease_.owner);
-        lease_.may_release_later = false;
-        lease_.is_release_in_doubt = true;
-        return release_result::unknown;
+        return postpone_release("an exception other than tranca::error");
     }
+}
+
+TRANCA_INLINE release_result guard::run_release() {
+    store_->waiters().on_release_sent(store_->keys);
+    const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
+    lease_.is_released = true;
+    store_->waiters().on_release_answered(store_->keys);
+
+    if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
+    const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();
+    if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
+    return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
+}
+
+TRANCA_INLINE release_result guard::postpone_release(std::string_view reason) noexcept {
+    if (lease_.may_release_later) store_->release_later(lease_.owner);
+    lease_.may_release_later = false;
+    lease_.is_release_in_doubt = true;
+    lease_.events.on_release(*store_, release_result::unknown, reason);
+    return release_result::unknown;
 }
 
 TRANCA_INLINE detail::ownership guard::send_release() {

@@ -90,11 +90,13 @@ public:
 
     /// Commits between two renewals. The lease counts as ended meanwhile, because the server may already have released it.
     reply commit(const command_list& commands) {
-        const turn exclusive{*this};
+        std::optional<turn> exclusive{std::in_place, *this};
         expire_guard_if_ended();
         is_committing_ = true;
         auto result = write(&guard::commit, commands);
         is_given_up_ = true;
+        exclusive.reset();
+        events_.on_release(*store_, held_.is_released() ? release_result::released : release_result::unknown);
         return result;
     }
 
@@ -153,6 +155,7 @@ private:
     [[nodiscard]] bool wait_for_loss();
     [[nodiscard]] lease_lost describe_loss();
     void report_loss() noexcept;
+    void call_on_lost() noexcept;
 
     const std::shared_ptr<const holder_store> store_;
     const std::chrono::nanoseconds whole_lease_ = store_->new_lease_end() - os::time_with_suspensions();
@@ -164,6 +167,8 @@ private:
     std::atomic<bool> is_stopped_{false};
     std::atomic<bool> is_committing_{false};
     std::atomic<bool> is_given_up_;  // The application has ended the lease, so its end is no loss.
+
+    hold_reporter events_;  // Taken from the guard until give_up(), because that would report with the mutex held.
 
     std::mutex mutex_;
     std::condition_variable changed_;

@@ -23,6 +23,7 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
     if (!store_->has_ttl() && (max_hold.count() > 0 || on_lost_))
         throw store_->cannot("renew", {errc::invalid_argument, "max_hold and on_lost need a lock with a TTL"});
     held_ = std::move(held);
+    events_ = std::exchange(held_.lease_.events, {});
     if (!store_->has_ttl()) return;
     try {
         start_threads();
@@ -31,23 +32,25 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
     }
 }
 
-TRANCA_INLINE void guard_renewer::start_threads() {
-    thread_ = os::start_thread_without_signals([this] {
+TRANCA_INLINE void guard_renewer::start_threads() try {
+    const os::signal_mask signals_of_creator;  // The application's code may want to raise a signal.
+    thread_ = os::start_thread_without_signals([this, signals_of_creator] {
         renew_while_valid();
         wake_watcher();
+        if (is_given_up_ || !events_.is_active()) return;
+        signals_of_creator.apply_to_this_thread();
+        report_loss();
     });
     if (!on_lost_) return;
-    try {
-        watcher_ = os::start_thread_without_signals([this, signals_of_creator = os::signal_mask{}] {
-            const bool is_lost = wait_for_loss();
-            if (!is_lost) return;
-            signals_of_creator.apply_to_this_thread();
-            report_loss();
-        });
-    } catch (...) {
-        give_up();
-        throw;
-    }
+    watcher_ = os::start_thread_without_signals([this, signals_of_creator] {
+        const bool is_lost = wait_for_loss();
+        if (!is_lost) return;
+        signals_of_creator.apply_to_this_thread();
+        call_on_lost();
+    });
+} catch (...) {
+    give_up();
+    throw;
 }
 
 TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store) {
@@ -65,10 +68,12 @@ TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
         if (!was_valid) expire_guard();
         changed_.notify_one();
     }
-    if (thread_.joinable()) thread_.join();
-    const bool is_in_on_lost = watcher_.get_id() == std::this_thread::get_id();
-    if (is_in_on_lost) watcher_.detach();
-    if (watcher_.joinable()) watcher_.join();
+    for (auto* const each : {&thread_, &watcher_}) {
+        const bool is_in_callback = each->get_id() == std::this_thread::get_id();
+        if (is_in_callback) each->detach();
+        if (each->joinable()) each->join();
+    }
+    if (events_.is_active()) held_.lease_.events = std::exchange(events_, {});
     return held_;
 }
 
@@ -143,8 +148,17 @@ TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
     return lease_lost{text + ": " + (is_failed_request ? cause_->what() : cause_->text())};
 }
 
-// The call may destroy this object.
+// This call and the next may destroy this object.
 TRANCA_INLINE void guard_renewer::report_loss() noexcept {
+    try {
+        const auto store = store_;
+        events_.on_loss(*store, describe_loss().text());
+    } catch (...) {
+        // Without memory, only the release is reported.
+    }
+}
+
+TRANCA_INLINE void guard_renewer::call_on_lost() noexcept {
     try {
         const auto on_lost = std::move(on_lost_);
         on_lost(describe_loss());

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -67,6 +68,10 @@ public:
     [[nodiscard]] const unconfirmed_releases& unconfirmed() const;
 
     [[nodiscard]] local_queues& waiters() const { return connection_->waiters.get(); }
+
+    [[nodiscard]] const std::function<void(const event&)>& event_handler() const noexcept {
+        return connection_->on_event;
+    }
 
     /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
     void release_later(const std::string& owner) const noexcept;

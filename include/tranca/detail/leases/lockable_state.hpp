@@ -3,6 +3,7 @@
 #include <memory>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/util/fifo_condition.hpp>
@@ -23,15 +24,27 @@ public:
     /// Deletes the state of `adapter`, or leaks it if other threads use it or, during exit(), may still do so.
     static void dispose(lockable_state* state, const void* adapter) noexcept;
 
-    [[nodiscard]] const acquirable& primitive() const noexcept { return *lock_; }
+    /// The wait for a turn counts as part of the acquire in its events.
+    template <class Deadline>
+    [[nodiscard]] bool try_lock_until(Deadline deadline) {
+        bool has_turn = false;
+        const auto acquire = [&] {
+            has_turn = take_turn(time_left_until(deadline));
+            return has_turn ? lock_->wait_until(deadline, never_stop{}) : guard{};
+        };
+        try {
+            renewing_guard held{lock_->with_events(acquire)};
+            const bool is_held = !held.empty();
+            if (is_held) keep(std::move(held));
+            else if (has_turn) end_turn();
+            return is_held;
+        } catch (...) {
+            if (has_turn) end_turn();
+            throw;
+        }
+    }
 
-    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the timeout.
-    [[nodiscard]] bool take_turn(milliseconds timeout);
-
-    /// Stores the guard of the current turn.
-    void keep(renewing_guard held) noexcept;
-
-    /// Releases that guard, if there is one, and lets the next thread take its turn.
+    /// Releases the lock if it is held, and lets the next thread take its turn.
     void end_turn() noexcept;
 
     void require();
@@ -44,6 +57,11 @@ private:
         renewing_guard held;
         bool is_disposed = false;  // Leases are then left to expire.
     };
+
+    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the timeout.
+    [[nodiscard]] bool take_turn(milliseconds timeout);
+
+    void keep(renewing_guard held) noexcept;
 
     const std::unique_ptr<const acquirable> lock_;
     process_local<turns> turns_;
