@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -20,6 +21,12 @@ inline namespace TRANCA_ABI {
 namespace detail {
 class lockable_state;
 }
+
+/// The result of holder(), which says who has a lock and for how much longer.
+struct lock_holder {
+    std::string owner_token;                ///< The value of the key, which ends in a host name and process ID.
+    std::optional<milliseconds> remaining;  ///< The rest of the TTL, or std::nullopt if the key has none.
+};
 
 /// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
 /// adds waiting, error handling and the guard.
@@ -117,6 +124,15 @@ public:
     void lock() const = delete;  // Wrap the lock in a lockable.
 
 protected:
+    /// Asks Redis who holds the lock, in one round trip. This is public in the locks that have one key.
+    ///
+    /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated. Passing
+    /// the token to release() frees a stuck lock, but does not stop its holder.
+    ///
+    /// @return the holder, or std::nullopt if the lock is free.
+    /// @throws error if Redis is unavailable or rejects a command, such as PTTL for an ACL user without that permission.
+    [[nodiscard]] std::optional<lock_holder> holder() const;
+
     /// @cond INTERNAL
     acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept
         : store_(std::move(holders)), polling_(polling) {}

@@ -241,6 +241,24 @@ TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
     EXPECT_EQ(this->raw.checked_command({"LLEN", this->lock.main_key()}), 1);
 }
 
+TYPED_TEST(Primitive, TellsWhoHoldsItIfItIsALockWithOneKey) {
+    constexpr bool has_holder = requires(TypeParam primitive) { primitive.holder(); };
+    static_assert(has_holder == (TestFixture::is_lock && !TestFixture::is_multi_lock));
+    if constexpr (has_holder) {
+        EXPECT_FALSE(this->lock.holder());
+        const auto held = this->rival.acquire();
+        this->proxy.forget_commands();
+        const auto holder = this->lock.holder().value();
+        EXPECT_EQ(this->proxy.commands().size(), 1U);
+        EXPECT_EQ(holder.owner_token, held.owner_token());
+        if (std::is_same_v<TypeParam, naive_lock>) EXPECT_FALSE(holder.remaining);
+        else EXPECT_THAT(holder.remaining.value(), AllOf(::testing::Gt(5s), ::testing::Le(10s)));
+        EXPECT_EQ(this->lock.release(holder.owner_token), release_result::released);
+        this->raw.checked_command({"LPUSH", this->lock.main_key(), "x"});
+        EXPECT_TRUE(fails_with(errc::wrong_type, this->quoted_key, [&] { return this->lock.holder(); }));
+    }
+}
+
 TYPED_TEST(Primitive, AcceptsBinaryNames) {
     const auto name = "a b\r\n\0%s{"s;
     const auto held = this->make_on(this->redis, {}, name).acquire();

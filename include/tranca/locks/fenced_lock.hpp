@@ -50,6 +50,9 @@ public:
           fences_key_(detail::helper_key(main_key(), "fences")),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
+    using acquirable::holder;
+
 private:
     // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The stream
     // remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a failure

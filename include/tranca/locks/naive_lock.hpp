@@ -31,6 +31,9 @@ public:
     naive_lock(const connection& server, detail::lock_name name, const naive_lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
 
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
+    using acquirable::holder;
+
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return redis.command({"SETNX", main_key(), owner}).succeeded();

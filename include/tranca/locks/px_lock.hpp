@@ -68,6 +68,9 @@ public:
         return result;
     }
 
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
+    using acquirable::holder;
+
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), owner, ttl_ms_, detail::words_of(reads_));

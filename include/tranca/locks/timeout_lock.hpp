@@ -32,6 +32,9 @@ public:
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
+    using acquirable::holder;
+
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         if (redis.command({"SETNX", main_key(), owner}).succeeded())

@@ -5,6 +5,25 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
+TRANCA_INLINE std::optional<lock_holder> acquirable::holder() const {
+    constexpr std::string_view get_with_ttl = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if not owner then return nil end
+return {owner, redis.call('PTTL', KEYS[1])}
+)lua";
+    try {
+        const auto found = store_->query([&] {
+            return store_->redis.command({"EVAL", get_with_ttl, "1", main_key()});
+        });
+        if (found.is_nil()) return std::nullopt;
+        lock_holder result{found[0].text(), milliseconds{found[1].integer()}};
+        if (result.remaining < milliseconds::zero()) result.remaining.reset();
+        return result;
+    } catch (const error& failure) {
+        throw store_->cannot("find the holder of", failure);
+    }
+}
+
 TRANCA_INLINE guard acquirable::try_acquire_without_events(const acquirable& primitive) {
     try {
         return primitive.run_attempt(true);
