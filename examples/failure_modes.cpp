@@ -203,8 +203,8 @@ std::string transfer_both_ways(connection& redis, std::chrono::milliseconds pati
         auto guards = lock_both(from, to);
         const auto balances = redis.command("MGET", from, to);
         meet(readers, patience);
-        guards.back().commit({{"SET", from, std::stoi(balances[0].text()) - amount},
-                              {"SET", to, std::stoi(balances[1].text()) + amount}});
+        guards.back().commit(
+            {{"SET", from, balances[0].integer() - amount}, {"SET", to, balances[1].integer() + amount}});
     };
     auto a = std::async(std::launch::async, transfer, "alice", "bob", 10);
     transfer("bob", "alice", 30);

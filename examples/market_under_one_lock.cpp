@@ -14,16 +14,16 @@
 namespace {
 
 // Purchases run one after another, so nothing changes between the checks and the writes.
-bool buy(tranca::connection& redis, const std::string& buyer, const std::string& item) {
+bool buy(const tranca::connection& redis, const std::string& buyer, const std::string& item) {
     auto held = tranca::px_lock{redis, "market"}.acquire();
     const auto found = redis.transaction({{"ZSCORE", "market", item}, {"HGET", "funds", buyer}});
     if (found[0].is_nil()) return false;  // It has been sold.
-    const int price = std::stoi(found[0].text());
-    if (std::stoi(found[1].text()) < price) return false;
+    const double price = found[0].real();
+    if (found[1].real() < price) return false;
 
     // If this thread has been paused beyond the TTL, commit() writes nothing and throws lease_lost.
-    held.commit({{"HINCRBY", "funds", buyer, -price},
-                 {"HINCRBY", "funds", "seller", price},
+    held.commit({{"HINCRBYFLOAT", "funds", buyer, -price},
+                 {"HINCRBYFLOAT", "funds", "seller", price},
                  {"SADD", "inventory:" + buyer, item},
                  {"ZREM", "market", item}});
     return true;
@@ -36,7 +36,7 @@ int main(int argc, char** argv) try {
     const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
     redis.command("HSET", "funds", "alice", 25, "bob", 25, "seller", 0);
     for (const auto& item : items)
-        redis.command("ZADD", "market", 10, item);
+        redis.command("ZADD", "market", 9.99, item);
 
     std::vector<std::future<bool>> purchases;
     for (const auto& item : items)
@@ -48,8 +48,8 @@ int main(int argc, char** argv) try {
 
     const auto funds = redis.command("HMGET", "funds", "alice", "bob", "seller");
     std::cout << sold << " items sold\n";
-    std::cout << "alice has " << funds[0].text() << "\nbob has " << funds[1].text() << '\n';
-    std::cout << "the seller has " << funds[2].text() << '\n';
+    std::cout << "alice has " << funds[0].real() << "\nbob has " << funds[1].real() << '\n';
+    std::cout << "the seller has " << funds[2].real() << '\n';
     redis.command("DEL", "market", "funds", "inventory:alice", "inventory:bob");
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

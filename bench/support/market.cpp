@@ -35,7 +35,6 @@ return redis.call('ZRANGE', KEYS[1], rank, rank)[1]
 std::string item_name(const std::string& creator, std::int64_t serial) { return fmt::format("{}-{}", creator, serial); }
 std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
 std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
-std::int64_t number_in(const reply& text) { return std::stoll(text.text()); }
 
 void require(bool invariant, const std::string& violation) {
     if (!invariant) throw std::runtime_error("invariant violated: " + violation);
@@ -44,7 +43,7 @@ void require(bool invariant, const std::string& violation) {
 void audit_money(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::int64_t surplus = 0;
     for (const auto& record : ledgers)
-        surplus += number_in(redis.command({"HGET", keys.account(record.user), "funds"})) - trader::opening_funds;
+        surplus += redis.command({"HGET", keys.account(record.user), "funds"}).integer() - trader::opening_funds;
     require(surplus == 0, fmt::format("the sum of all funds has changed by {}", surplus));
 }
 
@@ -137,12 +136,12 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     const auto replies = begin_trade(held, offer, {{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
     const auto& price = replies[0];
     const auto& funds = replies[1];
-    if (price.is_nil() || number_in(price) > number_in(funds)) {
+    if (price.is_nil() || price.integer() > funds.integer()) {
         if (mode_ == protection::watch) call({"UNWATCH"});
         return purchase::gone;
     }
     const bool is_done = try_write(held, {{"HINCRBY", seller, "funds", price.text()},
-                                          {"HINCRBY", buyer, "funds", std::to_string(-number_in(price))},
+                                          {"HINCRBY", buyer, "funds", std::to_string(-price.integer())},
                                           {"SADD", inventory, item_of(offer)},
                                           {"ZREM", market, offer}});
     return is_done ? purchase::done : purchase::retry;

@@ -17,12 +17,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Adds to the total. Returns false if a newer holder of the lock has already read or written it.
+// Appends an entry to the ledger. Returns false if a newer holder of the lock has already read or written it.
 bool add(const tranca::managed::client& redis, std::uint64_t fencing_token, int amount) {
     const auto found = tranca::managed::fenced_read(redis, "example:ledger", fencing_token);
     if (found.refused) return false;
-    const int total = std::stoi(found.value.value_or("0")) + amount;
-    return tranca::managed::fenced_write(redis, "example:ledger", fencing_token, std::to_string(total));
+    const auto entries = found.value.value_or("") + std::to_string(amount) + '\n';
+    return tranca::managed::fenced_write(redis, "example:ledger", fencing_token, entries);
 }
 
 }  // namespace

@@ -29,8 +29,6 @@ tranca::managed::mutex offer_lock(const tranca::managed::client& redis, const st
     return {redis, market + ":" + offer};
 }
 
-int to_int(const tranca::reply& value) { return value.is_nil() ? -1 : std::stoi(value.text()); }
-
 bool list_item(tranca::managed::client& redis, const std::string& item, const std::string& seller, int price) {
     const std::string offer = item + "." + seller;
     return tranca::managed::with(offer_lock(redis, offer), [&](tranca::managed::guard& held) {
@@ -46,8 +44,8 @@ bool buy_item(tranca::managed::client& redis, const std::string& buyer, const st
     auto held = offer_lock(redis, offer).try_acquire_for(10s);
     if (!held) return false;
 
-    const int price = to_int(redis.command("ZSCORE", market, offer));
-    if (price < 0 || price > to_int(redis.command("HGET", user_key(buyer), "funds"))) return false;
+    const auto price = redis.command("ZSCORE", market, offer).integer_or(-1);
+    if (price < 0 || price > redis.command("HGET", user_key(buyer), "funds").integer()) return false;
     held.commit({
         {"HINCRBY", user_key(seller), "funds", price},
         {"HINCRBY", user_key(buyer), "funds", -price},
@@ -70,7 +68,7 @@ int main(int argc, char** argv) try {
     std::cout << "bill buys it: " << buy_item(redis, "bill", "lamp", "frank") << '\n';
     std::cout << "bill buys it again: " << buy_item(redis, "bill", "lamp", "frank") << '\n';
     for (const auto* const user : {"frank", "bill"})
-        std::cout << user << " has " << to_int(redis.command("HGET", user_key(user), "funds")) << " in cash and "
+        std::cout << user << " has " << redis.command("HGET", user_key(user), "funds").integer() << " in cash and "
                   << redis.command("SCARD", inventory_key(user)).integer() << " in the inventory\n";
 
     redis.command("DEL", market, inventory_key("frank"), inventory_key("bill"), user_key("frank"), user_key("bill"));

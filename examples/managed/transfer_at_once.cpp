@@ -5,6 +5,7 @@
 // Three threads transfer in a cycle, which could deadlock if each acquired its two locks one after the other.
 
 #include <chrono>
+#include <cstdint>
 #include <cstdlib>
 #include <exception>
 #include <future>
@@ -17,8 +18,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-int funds(tranca::managed::client& redis, const std::string& account) {
-    return std::stoi(redis.command("GET", account).text());
+std::int64_t funds(tranca::managed::client& redis, const std::string& account) {
+    return redis.command("GET", account).integer();
 }
 
 // Returns false if the funds are insufficient, or if the locks stay busy for five seconds.

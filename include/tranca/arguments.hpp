@@ -40,6 +40,15 @@ struct argument : std::string {
                                                   !std::is_same_v<Integer, char>,
                                               int> = 0>
     argument(Integer number) : std::string(std::to_string(number)) {}
+
+    // Unlike plain overloads, a template does not let those types or an enum in through a conversion.
+    template <class Real, std::enable_if_t<std::is_floating_point_v<Real>, long> = 0>
+    argument(Real number) : std::string(text_of(number)) {}
+
+private:
+    static std::string text_of(float number);
+    static std::string text_of(double number);
+    static std::string text_of(long double number);
 };
 
 template <class... Words>
@@ -56,14 +65,15 @@ using if_range_of = if_iterator_over<decltype(std::begin(std::declval<const Rang
 /// One Redis command, as a vector of binary-safe strings that begins with its name. It owns copies of them, so it may
 /// outlive the expressions that it was built from.
 ///
-/// An element can be given as a string or an integer.
+/// An element can be given as a string or a number. A floating-point number is sent in the shortest form without an
+/// exponent that reads back exactly, such as 9.99 or 100000, whatever the locale.
 class arguments : public std::vector<detail::argument> {
 public:
     /// Creates an empty command, to be filled with push_back().
     arguments() = default;
 
     /// Copies a braced list, such as `{"INCRBY", key, 5}`.
-    /// @throws error with errc::invalid_argument for a null pointer.
+    /// @throws error with errc::invalid_argument for a null pointer or NaN.
     arguments(std::initializer_list<detail::argument> words);
 
     template <class Iterator, class = detail::if_iterator_over<Iterator, std::string_view>>

@@ -47,8 +47,16 @@ public:
     /// Returns the result of a conditional command such as SETNX or SET NX: true for 1 or OK, and false for 0 or nil.
     [[nodiscard]] bool succeeded() const;
 
-    /// Returns the value of an integer reply.
+    /// Returns an integer reply, or a string that is entirely a decimal integer, as GET and HGET return numbers.
+    /// Anything else throws, including "9.99" and a number that does not fit.
     [[nodiscard]] std::int64_t integer() const;
+
+    /// Returns `fallback` for nil, as for a missing key, and otherwise integer().
+    [[nodiscard]] std::int64_t integer_or(std::int64_t fallback) const { return is_nil() ? fallback : integer(); }
+
+    /// Returns a score, an integer, a RESP3 double, or a string that is entirely a decimal number or an infinity,
+    /// whatever the locale. Anything else throws, including a number beyond the range of a double.
+    [[nodiscard]] double real() const;
 
     /// Returns a copy of a string, status or error reply.
     [[nodiscard]] std::string text() const;

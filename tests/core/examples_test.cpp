@@ -34,7 +34,8 @@ TEST_F(Examples, WaitForTheLockAndReleaseIt) {
 
 TEST_F(Examples, SellEachItemOnceAndOverdrawNobody) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
-        EXPECT_THAT(output_of(name), ElementsAre("4 items sold", "alice has 5", "bob has 5", "the seller has 40"));
+        EXPECT_THAT(output_of(name),
+                    ElementsAre("4 items sold", "alice has 5.02", "bob has 5.02", "the seller has 39.96"));
         EXPECT_THAT(raw.keys(), IsEmpty());
     }
 }

@@ -13,7 +13,8 @@ static_assert(!std::is_constructible_v<arguments, char> && !std::is_constructibl
 static_assert(!std::is_constructible_v<argument, const char*, const char*>);
 static_assert(!std::is_convertible_v<char, argument> && !std::is_convertible_v<bool, argument>);
 static_assert(!std::is_convertible_v<std::chrono::seconds, argument>, "EXPIRE and PEXPIRE have different units");
-static_assert(!std::is_convertible_v<double, argument> && !std::is_convertible_v<std::nullptr_t, argument>);
+static_assert(!std::is_convertible_v<std::float_round_style, argument> &&
+              !std::is_convertible_v<std::nullptr_t, argument>);
 
 /// Calls transaction() on a core or managed guard with each spelling of a list.
 template <class Guard>
@@ -59,6 +60,7 @@ void expect_each_command_spelling_to_work(Connection& redis) {
     };
     EXPECT_EQ(redis.command({"INCR", string_class{}}).integer(), 17);
     EXPECT_EQ(redis.command("INCRBY"sv, "k"s, 3).integer(), 20);
+    EXPECT_EQ(redis.command("INCRBYFLOAT", "price", 9.99).real(), 9.99);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     EXPECT_EQ(redis.command({"PING"}).text(), "PONG");
     const char* const unset = nullptr;

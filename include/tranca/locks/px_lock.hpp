@@ -45,8 +45,7 @@ public:
     /// @code
     /// const tranca::px_lock invoices{connection, "invoices"};
     /// auto held = invoices.reading({{"GET", "invoices:last"}}).acquire();
-    /// const auto last = held.replies()[0];
-    /// held.commit({{"SET", "invoices:last", last.is_nil() ? 1 : std::stoi(last.text()) + 1}});
+    /// held.commit({{"SET", "invoices:last", held.replies()[0].integer_or(0) + 1}});
     /// @endcode
     ///
     /// The commands run in the script that takes the lock, with the limits of guard::transaction(). If one of them

@@ -24,10 +24,10 @@ struct fenced_value {
 /// @code
 /// const tranca::managed::mutex invoices{redis, "invoices"};
 /// const tranca::managed::guard held = invoices.acquire();
-/// const auto found = tranca::managed::fenced_read(redis, "total", held.fence().value());
-/// const auto total = std::to_string(std::stoi(found.value.value_or("0")) + 1);
-/// if (found.refused || !tranca::managed::fenced_write(redis, "total", held.fence().value(), total))
-///     throw tranca::lease_lost{"a newer holder has accessed the total"};
+/// const auto found = tranca::managed::fenced_read(redis, "customers", held.fence().value());
+/// const auto customers = found.value.value_or("") + " alice";
+/// if (found.refused || !tranca::managed::fenced_write(redis, "customers", held.fence().value(), customers))
+///     throw tranca::lease_lost{"a newer holder has accessed the list"};
 /// @endcode
 ///
 /// The call is idempotent and thread-safe. It takes one round trip on a separate connection, so that a large value does

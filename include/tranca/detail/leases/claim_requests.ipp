@@ -14,7 +14,10 @@ TRANCA_INLINE reply claim_requests::command(const command_words& words) {
 }
 
 TRANCA_INLINE reply claim_requests::transaction(std::vector<command_words> commands) {
-    return answered(store_.redis.transaction(std::move(commands), undo_));
+    auto results = answered(store_.redis.transaction(std::move(commands), undo_));
+    for (const auto& each : results)
+        reject_integer_in_string(each);
+    return results;
 }
 
 }  // namespace detail

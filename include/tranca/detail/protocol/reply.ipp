@@ -4,6 +4,8 @@
 
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
+#include <tranca/detail/util/parsing.hpp>
+#include <tranca/detail/util/real_numbers.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -16,6 +18,13 @@ namespace detail {
     if (received.type == REDIS_REPLY_MAP || received.type == REDIS_REPLY_SET) return true;
 #endif
     return received.type == REDIS_REPLY_ARRAY;
+}
+
+/// Returns the contents of a string or a RESP3 number, and an empty string for any other reply.
+[[nodiscard]] inline std::string_view string_in(const redisReply& received) noexcept {
+    const bool is_string =
+        received.str != nullptr && received.type != REDIS_REPLY_ERROR && received.type != REDIS_REPLY_STATUS;
+    return is_string ? std::string_view{received.str, received.len} : std::string_view{};
 }
 
 /// Describes a reply for a message. The contents of a string are left out, because they may be secret.
@@ -51,8 +60,17 @@ TRANCA_INLINE bool reply::succeeded() const {
 }
 
 TRANCA_INLINE std::int64_t reply::integer() const {
-    if (reply_->type != REDIS_REPLY_INTEGER) reject("an integer");
-    return reply_->integer;
+    if (reply_->type == REDIS_REPLY_INTEGER) return reply_->integer;
+    const auto number = detail::parse_integer<std::int64_t>(detail::string_in(*reply_));
+    if (!number) reject("an integer");
+    return *number;
+}
+
+TRANCA_INLINE double reply::real() const {
+    if (reply_->type == REDIS_REPLY_INTEGER) return static_cast<double>(reply_->integer);
+    const auto number = detail::parse_real(detail::string_in(*reply_));
+    if (!number) reject("a number");
+    return *number;
 }
 
 TRANCA_INLINE std::string reply::text() const {

@@ -17,6 +17,10 @@ namespace detail {
 /// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
 enum class store_kind { lock, multi_lock, permits, atomic_permits };
 
+/// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
+/// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
+void reject_integer_in_string(const reply& result);
+
 /// The way from a connection to Redis, which is either its owned_pool or what an adapter holds. A session never
 /// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {

@@ -10,6 +10,12 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+TRANCA_INLINE void reject_integer_in_string(const reply& result) {
+    const auto& received = result.native_handle();
+    if (received.str == nullptr || !parse_integer<std::int64_t>({received.str, received.len})) return;
+    throw error(errc::protocol, "expected an integer, but got a string");
+}
+
 TRANCA_INLINE session::session(int hiredis_version) {
     require_matching_hiredis(hiredis_version);
     // A child would hang on these static variables if it were forked while another thread initializes them.
@@ -39,6 +45,7 @@ TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, co
 TRANCA_INLINE reply session::command(const command_words& words, const undo_command& undo) {
     auto result = pipeline({words}, undo).front();
     if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
+    reject_integer_in_string(result);
     return result;
 }
 

@@ -1,0 +1,93 @@
+#pragma once
+
+// Converts between floating-point numbers and the decimal strings of Redis, whatever the locale.
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstddef>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#ifndef __cpp_lib_to_chars
+#include <iomanip>
+#include <locale>
+#include <sstream>
+#endif
+
+#include <tranca/error.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+#ifdef __cpp_lib_to_chars
+
+template <class Real>
+[[nodiscard]] std::optional<Real> parse_finite(std::string_view text) {
+    Real value{};
+    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+    return value;
+}
+
+template <class Real>
+[[nodiscard]] std::string format_finite(Real value) {
+    using limits = std::numeric_limits<Real>;
+    std::string text(limits::max_exponent10 + 3 * limits::max_digits10, '\0');  // Enough for a subnormal number.
+    const auto written = std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::fixed);
+    text.resize(static_cast<std::size_t>(written.ptr - text.data()));
+    return text;
+}
+
+#else  // libc++ lacks from_chars for these types, and on older Apple systems to_chars as well.
+
+template <class Real>
+[[nodiscard]] std::optional<Real> parse_finite(std::string_view text) {
+    std::istringstream stream{std::string{text}};
+    stream.imbue(std::locale::classic());
+    Real value{};
+    stream >> value;
+    const bool is_in_range = !stream.fail() || std::fpclassify(value) == FP_SUBNORMAL;
+    if (!is_in_range || !stream.eof()) return std::nullopt;
+    return value;
+}
+
+// Adds one significant digit at a time, until the string reads back exactly.
+template <class Real>
+[[nodiscard]] std::string format_finite(Real value) {
+    const int fewest_decimals = (std::max)(-static_cast<int>(std::ceil(std::log10(std::abs(value)))), 0);
+    const int most_decimals = fewest_decimals + std::numeric_limits<Real>::max_digits10 + 1;
+    for (int decimals = fewest_decimals;; ++decimals) {
+        std::ostringstream stream;
+        stream.imbue(std::locale::classic());
+        stream << std::fixed << std::setprecision(decimals) << value;
+        if (decimals == most_decimals || parse_finite<Real>(stream.str()) == value) return stream.str();
+    }
+}
+
+#endif
+
+/// Returns nothing unless the whole string is a decimal number in the range of a double, or an infinity.
+[[nodiscard]] inline std::optional<double> parse_real(std::string_view text) {
+    constexpr double infinity = std::numeric_limits<double>::infinity();
+    if (text == "inf" || text == "+inf") return infinity;
+    if (text == "-inf") return -infinity;
+    if (text.find_first_not_of("0123456789.eE+-") != std::string_view::npos) return std::nullopt;
+    return parse_finite<double>(text);
+}
+
+/// Returns the shortest string without an exponent that reads back exactly, so that INCRBY accepts a whole number.
+template <class Real>
+[[nodiscard]] std::string format_real(Real value) {
+    if (std::isnan(value)) throw error(errc::invalid_argument, "an argument of a command is not a number (NaN)");
+    if (std::isinf(value)) return value < 0 ? "-inf" : "inf";
+    if (std::fpclassify(value) == FP_ZERO) return "0";  // INCRBY would reject "-0".
+    return format_finite(value);
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
