@@ -76,6 +76,39 @@ TEST_F(Connection, ExplainsAUrlThatNeedsTheManagedClient) {
     EXPECT_TRUE(fails_with(errc::invalid_url, [] { connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
 }
 
+TEST_F(Connection, AcceptsTheSchemesOfValkey) {
+    EXPECT_EQ(connection{"valkey://" + server.tcp().text()}.command("PING").text(), "PONG");
+    EXPECT_TRUE(connection_options::parse("valkeys://h").tls);
+}
+
+TEST_F(Connection, RecommendsNoSchemeThatItRejects) {
+    for (const char* const url : {"http://a", "redis://a,b"})
+        EXPECT_THAT(error_of([&] { connection{url}; }).what(),
+                    Not(AnyOf(HasSubstr("sentinel://"), HasSubstr("cluster://"))));
+}
+
+TEST_F(Connection, ExplainsAPortThatExpectsTls) {
+    const redis_server secure{{.tls = &certificates()}};
+    for (const std::string login : {"", ":s3cret@"}) {
+        const px_lock lock{connection{"redis://" + login + secure.tls().text()}, "thing"};
+        EXPECT_THAT(error_of([&] { return lock.try_acquire(); }).what(), HasSubstr("use rediss://"));
+    }
+    proxied.connect();
+    proxy.swallow_reply();
+    EXPECT_THAT(error_of([&] { proxied.connect(); }).what(), Not(HasSubstr("TLS")));
+}
+
+TEST_F(Connection, ExplainsTheAddressOfASentinel) {
+    for (const auto* const rejection :
+         {"ERR unknown command 'EVAL', with args beginning with: ", "ERR unknown command `EVAL`"}) {
+        const fake_server sentinel{always_error(rejection)};
+        EXPECT_TRUE(fails_with(errc::server, "sentinel", [&] {
+            return px_lock{connection{sentinel.url()}, "thing"}.acquire();
+        }));
+    }
+    EXPECT_THAT(error_of([&] { return redis.command("GETT", "a"); }).what(), Not(HasSubstr("sentinel")));
+}
+
 TEST_F(Connection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     const auto idle_seconds = [](connection& own) {
         EXPECT_TRUE(os::has_keepalive(socket_of(own)));

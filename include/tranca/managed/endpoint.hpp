@@ -30,6 +30,8 @@ namespace tranca::inline TRANCA_ABI::managed {
 /// redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
 /// @endverbatim
 ///
+/// `valkey://` and `valkeys://` are equivalent to `redis://` and `rediss://`.
+///
 /// A URL accepts the following query parameters. Durations need a unit, as in `500ms` or `2s`.
 /// - Any URL: `db`, `client_name`, `password_file`, `connect_timeout`, `command_timeout` and `check_every`.
 /// - TLS (`rediss`, `rediss-sentinel` and `rediss-cluster`): `ca_file`, `ca_directory`, `certificate`, `private_key`,

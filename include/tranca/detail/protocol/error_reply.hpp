@@ -103,6 +103,15 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
     return starts_with(reply_text, too_long_without_auth);
 }
 
+/// Returns whether the server lacks a command that every Redis has, as a sentinel does.
+[[nodiscard]] inline bool may_come_from_sentinel(std::string_view reply_text) noexcept {
+    constexpr std::string_view before_name = "ERR unknown command ";
+    if (!starts_with(reply_text, before_name)) return false;
+    reply_text.remove_prefix(before_name.size());
+    static_cast<void>(take_item(reply_text, "'`"));
+    return is_one_of(take_until(reply_text, "'`"), {"EVAL", "EVALSHA", "GET", "SET", "MULTI", "SELECT"});
+}
+
 /// Converts an error reply to one of the library's own commands.
 [[nodiscard]] inline error error_from_reply(std::string_view reply_text) {
     if (starts_with(reply_text, too_long_without_auth))

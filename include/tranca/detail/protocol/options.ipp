@@ -8,7 +8,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 TRANCA_INLINE connection_options connection_options::parse(std::string_view url) {
-    const auto parts = detail::split_url(url);
+    const auto parts = detail::split_url(url, detail::url_user::core);
     connection_options options;
     if (parts.scheme.target == detail::url_target::unix_socket) {
         if (parts.socket_path.empty()) detail::reject_url("a Unix socket needs a path");

@@ -21,16 +21,21 @@ namespace detail {
 
 enum class url_target { server, unix_socket, sentinels, cluster };
 
+/// Who parses a URL. Only the managed locks accept the schemes of Sentinel and Cluster.
+enum class url_user { core, managed };
+
 struct url_scheme {
     std::string_view name;
     url_target target;
     bool uses_tls;
 };
 
-inline constexpr std::array<url_scheme, 8> url_schemes{{
+inline constexpr std::array<url_scheme, 10> url_schemes{{
     {"redis", url_target::server, false},
     {"tcp", url_target::server, false},
     {"rediss", url_target::server, true},
+    {"valkey", url_target::server, false},
+    {"valkeys", url_target::server, true},
     {"unix", url_target::unix_socket, false},
     {"redis-sentinel", url_target::sentinels, false},
     {"rediss-sentinel", url_target::sentinels, true},
@@ -122,7 +127,7 @@ struct url_parts {
            parse_integer<unsigned>(text.substr(colon + 1)).has_value();
 }
 
-[[nodiscard]] inline url_scheme take_scheme(std::string_view& url) {
+[[nodiscard]] inline url_scheme take_scheme(std::string_view& url, url_user user) {
     if (is_host_and_port(url)) return url_schemes.front();
     for (const auto& scheme : url_schemes) {
         const auto prefix = std::string{scheme.name} + "://";
@@ -130,9 +135,9 @@ struct url_parts {
         url.remove_prefix(prefix.size());
         return scheme;
     }
-    reject_url(
-        "it must be host:port, or begin with redis://, rediss://, unix://, tcp://, redis-sentinel:// or "
-        "redis-cluster://");
+    const std::string discovery = user == url_user::managed ? "redis-sentinel://, redis-cluster://, " : "";
+    reject_url("it must be host:port, or begin with redis://, rediss://, valkey://, valkeys://, " + discovery +
+               "unix:// or tcp://");
 }
 
 inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
@@ -144,7 +149,7 @@ inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
     parts.password = percent_decode(userinfo, "password");
 }
 
-inline void parse_hosts(url_parts& parts, std::string_view hosts) {
+inline void parse_hosts(url_parts& parts, std::string_view hosts, url_user user) {
     if (parts.scheme.target == url_target::unix_socket) {
         if (!hosts.empty()) reject_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
         return;
@@ -153,7 +158,9 @@ inline void parse_hosts(url_parts& parts, std::string_view hosts) {
     for (auto commas = std::count(hosts.begin(), hosts.end(), ','); commas >= 0; --commas)
         parts.hosts.push_back(address_in(take_item(hosts, ","), default_port));
     if (parts.scheme.target == url_target::server && parts.hosts.size() > 1)
-        reject_url("several hosts need redis-sentinel:// or redis-cluster://");
+        reject_url(user == url_user::managed
+                       ? "several hosts need redis-sentinel:// or redis-cluster://"
+                       : "several hosts need tranca::managed::client, or an adapter for your own Redis client");
 }
 
 inline void parse_path(url_parts& parts, std::string_view path) {
@@ -195,9 +202,9 @@ inline void parse_query(url_parts& parts, std::string_view query) {
 }
 
 /// Throws errc::invalid_url if the URL is malformed.
-[[nodiscard]] inline url_parts split_url(std::string_view url) {
+[[nodiscard]] inline url_parts split_url(std::string_view url, url_user user) {
     url_parts parts;
-    parts.scheme = take_scheme(url);
+    parts.scheme = take_scheme(url, user);
     auto authority = take_until(url, "/?#");
     if (url.find('@') != std::string_view::npos)
         reject_url(
@@ -207,7 +214,7 @@ inline void parse_query(url_parts& parts, std::string_view query) {
         authority.remove_prefix(at + 1);
     }
     if (url.find('#') != std::string_view::npos) reject_url("it has a #, which must be written %23");
-    parse_hosts(parts, authority);
+    parse_hosts(parts, authority, user);
     parse_path(parts, take_item(url, "?"));
     parse_query(parts, url);
     return parts;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -115,13 +116,14 @@ public:
                   bool is_addition)
         : timeout_(options.command_timeout),
           path_(options.tls ? write_path::hiredis : write_path::socket),
-          uses_tls_(options.tls.has_value()) {
+          uses_tls_(options.tls.has_value()),
+          may_need_tls_(!options.tls && options.unix_socket.empty() && !is_addition) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
         ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
         if (options.tls) secure(*context_, [&] { handshake(*context_, options, true); });
-        else handshake(*context_, options, is_addition);
+        else with_tls_hint([&] { handshake(*context_, options, is_addition); });
     }
 
     /// Calls the application's factory, and gives its context the default timeout unless it has one.
@@ -140,7 +142,8 @@ public:
     /// Returns one reply per command, as round_trip() does.
     [[nodiscard]] std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
         if (uses_tls_) clear_tls_errors();
-        auto replies = round_trip(*context_, commands, timeout_, undo, path_);
+        auto replies = with_tls_hint([&] { return round_trip(*context_, commands, timeout_, undo, path_); });
+        may_need_tls_ = false;
         invalidate_if_demoted(*context_, commands, replies);
         return replies;
     }
@@ -157,6 +160,19 @@ public:
     [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
 
 private:
+    // A port that expects TLS closes the connection at the first request, or answers it with an alert.
+    template <class Request>
+    std::invoke_result_t<Request> with_tls_hint(const Request& request) const {
+        try {
+            return request();
+        } catch (const error& failure) {
+            const bool is_rejected = failure.reason() == errc::connection_lost || failure.reason() == errc::protocol;
+            if (!may_need_tls_ || !is_rejected) throw;
+            throw error(failure.reason(), failure.text() + " (if the port expects TLS, " + tls_remedy + ")",
+                        failure.in_doubt() ? effect::in_doubt : effect::none);
+        }
+    }
+
     void connect_to_socket(const connection_options& options) {
         const auto timeout = os::to_timeval(options.connect_timeout);
         const auto connect = [&] { return ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout); };
@@ -183,7 +199,8 @@ private:
     context_ptr context_;
     milliseconds timeout_;
     write_path path_ = write_path::hiredis;
-    bool uses_tls_ = false;  // A factory may use it too, but in blocking mode.
+    bool uses_tls_ = false;      // A factory may use it too, but in blocking mode.
+    bool may_need_tls_ = false;  // Until the server has answered.
     os::numeric_address address_;
 };
 

@@ -68,7 +68,7 @@ inline void check(const redisContext& context, int status) {
     throw error(reason, context.errstr, effect::in_doubt);
 }
 
-/// Converts an error reply, and explains those that come from a Cluster. `outcome` is what the caller knows beyond the
+/// Converts an error reply, and explains those that come from a Cluster or a sentinel. `outcome` is what the caller knows beyond the
 /// reply, for example that other commands have run.
 [[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
     const auto failure = error_from_reply(error_reply);
@@ -76,6 +76,12 @@ inline void check(const redisContext& context, int status) {
         return {errc::server,
                 failure.text() + "; this is a Cluster: use sw::redis::RedisCluster or tranca::managed::client",
                 outcome};
+    if (may_come_from_sentinel(error_reply))
+        return {
+            errc::server,
+            failure.text() +
+                "; if this is a sentinel, connect to its master, or use sw::redis::Sentinel or tranca::managed::client",
+            outcome};
     if (starts_with(error_reply, "CROSSSLOT"))
         return {errc::server, "CROSSSLOT: in a Cluster, these keys need a common hash tag, as in \"{name}\"", outcome};
     return {failure.reason(), failure.text(), failure.in_doubt() ? effect::in_doubt : outcome};

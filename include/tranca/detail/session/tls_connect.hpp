@@ -33,6 +33,8 @@ using tls_connector = std::function<void(redisContext&, const std::function<void
 
 #ifdef TRANCA_HAS_HIREDIS_SSL
 
+inline constexpr const char* tls_remedy = "use rediss://";
+
 /// Otherwise, hiredis would take an earlier error of this thread for a failure of the next request.
 inline void clear_tls_errors() noexcept { ::ERR_clear_error(); }
 
@@ -89,6 +91,8 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
 }
 
 #else
+
+inline constexpr const char* tls_remedy = "build tranca with TLS as in docs/installation.md, and then use rediss://";
 
 inline void clear_tls_errors() noexcept {}
 

@@ -22,6 +22,7 @@ request handshake(const endpoint& where) {
 // Redis does not name the unknown command in a script. The only unusual ones are the stream commands that issue
 // fencing tokens.
 std::string_view hint_for(std::string_view error_text) {
+    if (may_come_from_sentinel(error_text)) return "; if this is a sentinel, use redis-sentinel://";
     const bool lacks_command = contains_words(error_text, "command called from");
     return lacks_command ? "; if the server has no streams, fencing::off avoids them" : "";
 }

@@ -143,7 +143,7 @@ void require_seeds(const endpoint& where) {
 }  // namespace
 
 endpoint endpoint::parse(std::string_view url) {
-    const auto parts = detail::split_url(url);
+    const auto parts = detail::split_url(url, detail::url_user::managed);
     endpoint target{.kind = transport_of(parts.scheme),
                     .path = parts.socket_path,
                     .user = parts.user,
