@@ -207,7 +207,10 @@ private:
         while (!stop.stop_requested()) {
             try {
                 guard held = run_attempt(false);
-                if (!held.empty()) return held;
+                if (!held.empty()) {
+                    waiter.on_acquired();
+                    return held;
+                }
                 waiter.on_busy();
                 waiting.on_busy();
             } catch (const error& failure) {

@@ -30,13 +30,12 @@ protected:
 
     void find_busy(thread& self) {
         policy.on_busy(self, now);
-        self.paused_at = now;
-        self.pause = pause;
+        queue_policy::begin_pause(self, pause, now);
         self.is_notified = false;
     }
 
     /// Returns how long the thread has to sleep, or zero if it makes its attempt now.
-    clock::duration sleep_of(thread& self) { return policy.next_check(self, now).value_or(now) - now; }
+    clock::duration sleep_of(thread& self) { return policy.try_end_pause(self, now).value_or(now) - now; }
 
     bool attempts(thread& self) { return sleep_of(self) == 0ms; }
 
@@ -46,8 +45,9 @@ protected:
     }
 
     static constexpr milliseconds pause{2};
+    static constexpr bool acquired = true, gave_up = false;
     int max_requests = 16;
-    clock::time_point now{1h};
+    clock::time_point now{1h};  // A multiple of 10 ms, so that the first streak starts now.
     std::deque<key_list> key_lists;
     std::deque<thread> threads;
     queue_policy policy;
@@ -64,9 +64,9 @@ TEST_F(QueuePolicy, LetsOnlyTheFirstThreadPoll) {
 TEST_F(QueuePolicy, PromotesThreadsInOrderAndRestartsTheirPause) {
     auto &first = join(), &canceled = join(), &second = join(), &third = join();
     now += 500ms;
-    policy.leave(canceled, now);
+    policy.leave(canceled, gave_up, now);
     EXPECT_FALSE(second.is_notified);
-    policy.leave(first, now);
+    policy.leave(first, acquired, now);
     EXPECT_TRUE(second.is_notified);
     EXPECT_EQ(sleep_of(second), pause);
     EXPECT_FALSE(third.is_notified);
@@ -85,7 +85,7 @@ TEST_F(QueuePolicy, SparesANewWaitItsAttemptOnlyAfterARecentAnswer) {
 }
 
 TEST_F(QueuePolicy, ForgetsAQueueWithItsLastThread) {
-    policy.leave(join({"a", "b"}), now);
+    policy.leave(join({"a", "b"}), acquired, now);
     release({"a", "b"});
     EXPECT_FALSE(policy.join_if_busy(arrive({"a", "b"}), now));
 }
@@ -110,7 +110,7 @@ TEST_F(QueuePolicy, LetsAsManyThreadsPollAsThereArePermitsUpToEight) {
 TEST_F(QueuePolicy, WakesTheNextThreadOnlyIfOneLeavesASemaphore) {
     for (const int limit : {1, 2}) {
         auto &first = join({"a"}, limit), &second = join({"a"}, limit);
-        policy.leave(first, now);
+        policy.leave(first, acquired, now);
         EXPECT_EQ(attempts(second), limit > 1);
     }
 }
@@ -128,14 +128,31 @@ TEST_F(QueuePolicy, WakesTheFirstThreadWhenAReleaseIsSentAndWhenItIsAnswered) {
     EXPECT_FALSE(second.is_notified || unrelated.is_notified);
 }
 
-TEST_F(QueuePolicy, WakesTheQueuesOfAKeyOneAtATimeInRotation) {
+TEST_F(QueuePolicy, WakesTheNextThreadIfTheFirstGivesUp) {
+    auto &first = join(), &second = join();
+    policy.leave(first, gave_up, now);
+    EXPECT_TRUE(attempts(second));
+}
+
+TEST_F(QueuePolicy, GivesTheQueuesOfAKeyAHeadStartInRotation) {
     const std::array overlapping{&join({"a", "hot"}), &join({"b", "hot"}), &join({"hot"})};
     for (auto* const expected : overlapping) {
-        release({"c", "hot"});
+        policy.on_release_sent({"c", "hot"}, now);
         for (auto* const each : overlapping)
             EXPECT_EQ(attempts(*each), each == expected);
-        find_busy(*expected);
+        policy.on_release_answered({"c", "hot"}, now);
+        for (auto* const each : overlapping) {
+            EXPECT_TRUE(attempts(*each));
+            find_busy(*each);
+        }
     }
+}
+
+TEST_F(QueuePolicy, WakesAtMostEightQueuesOfAKey) {
+    for (int i = 0; i < 20; ++i)
+        join({std::to_string(i), "hot"});
+    release({"hot"});
+    EXPECT_EQ(std::ranges::count_if(threads, [&](thread& each) { return attempts(each); }), 8);
 }
 
 TEST_F(QueuePolicy, LeavesAGapOfATenthOfEachStreak) {
@@ -164,7 +181,7 @@ TEST_F(QueuePolicy, LeavesGapsBetweenTwoThreadsThatAlternate) {
         const auto gap = sleep_of(next);
         gaps += gap;
         now += gap;
-        policy.leave(next, now);
+        policy.leave(next, acquired, now);
     }
     EXPECT_GE(gaps, 20ms);
     EXPECT_LE(gaps, 45ms);
@@ -183,6 +200,34 @@ TEST_F(QueuePolicy, LetsAParkedThreadTryOnlyAfterAFailureOrASecondWithoutAnAnswe
     find_busy(first);
     policy.on_failure(first);
     EXPECT_TRUE(attempts(parked));
+}
+
+TEST_F(QueuePolicy, KeepsThreadsParkedBehindOneThatPollsRarely) {
+    join({"a"}, 1, 5s);
+    auto& parked = join({"a"}, 1, 5s);
+    now += 5s;
+    EXPECT_FALSE(attempts(parked));
+    now += 5s;
+    EXPECT_TRUE(attempts(parked));
+}
+
+TEST_F(QueuePolicy, ForgetsTheBackoffOfAParkedThreadAfterAnOutage) {
+    auto &first = join(), &parked = join();
+    queue_policy::begin_pause(parked, 1s, now);
+    now += 1s;
+    find_busy(first);
+    EXPECT_FALSE(attempts(parked));
+    policy.leave(first, acquired, now);
+    EXPECT_LE(sleep_of(parked), 2ms);
+}
+
+TEST_F(QueuePolicy, DoesNotCountAWokenAttemptAsAPoll) {
+    max_requests = 1;
+    auto &hot = join({"a"}), &other = join({"b"});
+    release({"a"});
+    EXPECT_TRUE(attempts(hot));
+    now += pause;
+    EXPECT_TRUE(attempts(other));
 }
 
 TEST_F(QueuePolicy, LeavesHalfOfTheContextsToTheHolders) {
@@ -205,7 +250,7 @@ TEST_F(QueuePolicy, PostponesAPollUntilAnotherHasEndedOrItIsWokenOrOverdue) {
     EXPECT_THAT(sleep_of(postponed), AllOf(::testing::Ge(25ms), ::testing::Le(50ms)));
     release({"c"});
     EXPECT_TRUE(attempts(woken));
-    policy.leave(woken, now);
+    policy.leave(woken, acquired, now);
 
     now += 50ms;
     policy.on_failure(hanging);

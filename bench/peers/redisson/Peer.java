@@ -88,7 +88,7 @@ public class Peer {
         return thread;
     }
 
-    /** Returns the latency of one operation, and is followed by a pause in the pattern "turns". */
+    /** Returns the latency of one operation, after the pause that follows it in the pattern "turns". */
     long cycle(RLock lock, AtomicInteger holders, RBucket<String> counter, long section) {
         long start = System.nanoTime();
         lock.lock();

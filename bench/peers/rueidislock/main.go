@@ -105,7 +105,7 @@ func (t *trial) increment(client rueidis.Client) {
 	}
 }
 
-// cycle returns the latency of one operation, and is followed by a pause in the pattern "turns".
+// cycle returns the latency of one operation, after the pause that follows it in the pattern "turns".
 func (t *trial) cycle(client, name int, holders *atomic.Int32, section time.Duration) time.Duration {
 	start := time.Now()
 	release := t.acquire(t.lockers[client], name)

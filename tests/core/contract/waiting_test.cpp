@@ -44,7 +44,7 @@ TEST_P(Waiting, ThreadsAreServedInOrderAndPollAsOne) {
     std::this_thread::sleep_for(2s);
     proxy.forget_commands();
     std::this_thread::sleep_for(2s);
-    EXPECT_LE(proxy.commands("SET"), 81U);
+    EXPECT_THAT(proxy.commands("SET"), AllOf(::testing::Ge(20U), ::testing::Le(81U))) << "one every 25 to 50 ms";
     inspect({"DEL", lock.main_key()});
     waits.clear();
     EXPECT_EQ(inspect({"GET", "order"}), "01234567");
@@ -84,12 +84,14 @@ TEST_P(Waiting, ThreadsThatLoopLeaveTurnsToAnotherConnection) {
     EXPECT_FALSE(px_lock(*other, "thing").try_acquire_for(30s).empty());
 }
 
-TEST_P(Waiting, ParkedThreadMakesOneAttemptAtItsDeadline) {
+TEST_P(Waiting, ParkedThreadMakesAnAttemptAtItsDeadline) {
     lock_options rarely{1min};
     rarely.poll = rarely.max_poll = 1min;
     const px_lock lazy{redis, "thing", rarely};
     start_waiting(lazy);
+    proxy.forget_commands();
     EXPECT_TRUE(takes_between(300ms, 500ms, [&] { EXPECT_TRUE(lazy.try_acquire_for(300ms).empty()); }));
+    EXPECT_EQ(proxy.commands("SET"), 2U) << "the first and the last";
     auto parked = start([&] { return lazy.try_acquire_for(300ms); });
     inspect({"DEL", lock.main_key()});
     EXPECT_FALSE(parked.get().empty());

@@ -49,13 +49,15 @@ public:
     ~local_waiter() override {
         if (!line) return;
         const std::lock_guard lock{mutex_};
-        policy_.leave(*this, clock::now());
+        policy_.leave(*this, has_acquired_, clock::now());
     }
 
     [[nodiscard]] bool join_if_busy() {
         const std::lock_guard lock{mutex_};
         return policy_.join_if_busy(*this, clock::now());
     }
+
+    void on_acquired() noexcept { has_acquired_ = true; }
 
     void on_busy() {
         const std::lock_guard lock{mutex_};
@@ -76,10 +78,10 @@ public:
     /// Blocks until the next attempt is due, the deadline has come, or the wait is canceled.
     template <class Deadline, class Stop>
     void pause_for(clock::duration duration, Deadline deadline, const Stop& stop) {
-        // The deadline may be on a clock that jumps, so even a wait that cannot be canceled checks it now and then.
-        constexpr milliseconds check_interval{std::is_same_v<Stop, never_stop> ? 1'000 : 50};
-        paused_at = clock::now();  // No other thread reads these two.
-        pause = duration;
+        constexpr milliseconds stop_interval{50};      // As acquirable promises.
+        constexpr milliseconds clock_interval{1'000};  // The deadline may be on a clock that jumps.
+        constexpr auto check_interval = std::is_same_v<Stop, never_stop> ? clock_interval : stop_interval;
+        queue_policy::begin_pause(*this, duration, clock::now());  // Touches nothing that other threads use.
         while (!stop.stop_requested()) {
             const auto timeout = (std::min)(time_left_until(deadline), check_interval);
             if (timeout <= milliseconds::zero()) return;
@@ -92,7 +94,7 @@ private:
     [[nodiscard]] bool wait_until_due(clock::time_point deadline) {
         std::unique_lock lock{mutex_};
         for (auto now = clock::now(); now < deadline; now = clock::now()) {
-            const auto next_check = policy_.next_check(*this, now);
+            const auto next_check = policy_.try_end_pause(*this, now);
             if (!next_check) return true;
             changed_.wait_until(lock, (std::min)(*next_check, deadline));
         }
@@ -104,6 +106,7 @@ private:
     std::mutex& mutex_;
     queue_policy& policy_;
     std::condition_variable changed_;
+    bool has_acquired_ = false;
 };
 
 }  // namespace detail

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <tranca/detail/waiting/wait_policy.hpp>
@@ -48,7 +49,7 @@ public:
         std::list<waiter*>::iterator position;
         std::optional<clock::time_point> polls_since;  ///< Empty while it is parked.
         bool is_woken = false;
-        bool is_in_flight = false;
+        bool is_poll_in_flight = false;
     };
 
     /// Joins without an attempt, and returns true, if Redis has only just answered the queue. Otherwise, a thread that
@@ -71,69 +72,80 @@ public:
         if (self.line) self.line->last_answer.reset();
     }
 
-    /// Returns when a pausing thread has to ask again, or nothing if it has to make its attempt now.
-    [[nodiscard]] std::optional<clock::time_point> next_check(waiter& self, clock::time_point now) noexcept {
-        if (now < end_of_pause(self)) return end_of_pause(self);
+    /// Begins the pause after an attempt. For a parked thread, it counts from when that may poll.
+    static void begin_pause(waiter& self, clock::duration pause, clock::time_point now) noexcept {
+        self.paused_at = now;
+        self.pause = pause;
+    }
 
-        const int max_in_flight = std::clamp(self.terms.max_requests / 2, 1, max_pollers);  // Holders need the rest.
-        const bool may_poll = self.polls_since && in_flight_ < max_in_flight;
-        if (self.is_woken || may_poll || !was_answered(*self.line, patience, now)) {
-            self.is_woken = false;
-            self.is_in_flight = true;
-            ++in_flight_;
+    /// Ends the pause and returns nothing if the thread has to make its attempt now. Otherwise, returns when to ask again.
+    [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
+        if (now < end_of_pause(self)) return end_of_pause(self);
+        const bool was_woken = std::exchange(self.is_woken, false);
+        if (was_woken) return std::nullopt;
+
+        const int max_in_flight = std::clamp(self.terms.max_requests / 2, 1, max_polls_in_flight);
+        const bool may_poll = self.polls_since && polls_in_flight_ < max_in_flight;
+        const auto overdue_after = (std::max)(patience, 2 * self.terms.polling.longest_pause());
+        if (may_poll || !was_answered(*self.line, overdue_after, now)) {
+            self.is_poll_in_flight = true;
+            ++polls_in_flight_;
             return std::nullopt;
         }
-        self.paused_at = now;
-        if (self.polls_since) self.pause = with_jitter(postponement);
+        begin_pause(self, self.polls_since ? with_jitter(postponement) : self.terms.polling.pause_after({}), now);
         return end_of_pause(self);
     }
 
-    void leave(waiter& self, clock::time_point now) noexcept {
+    void leave(waiter& self, bool has_acquired, clock::time_point now) noexcept {
         end_attempt(self);
         self.line->waiters.erase(self.position);
         if (self.line->waiters.empty()) return remove_queue_of(self);
         promote(*self.line, now);
-        if (self.terms.limit > 1) wake_one(*self.line);  // More permits may be free.
+        // More permits may be free, and a thread that has given up may have been woken for the lock.
+        const bool may_be_free = has_acquired ? self.terms.limit > 1 : self.polls_since.has_value();
+        if (may_be_free) wake_one(*self.line, now);
     }
 
-    /// Wakes a thread whose attempt can follow the release to the server, which saves a round trip. Now and then, that
-    /// thread leaves a gap first, because other processes would otherwise never find the lock free.
+    /// Wakes a thread whose attempt can follow the release to the server, which saves a round trip.
     void on_release_sent(const std::vector<std::string>& keys, clock::time_point now) noexcept {
-        auto gap_end = now;  // A gap on one key of a multi_lock also holds back the waiters for its later keys.
+        auto not_before = now;  // A gap on one key of a multi_lock also holds back the waiters for its later keys.
         for (const auto& key : keys) {
             const auto found = keys_.find(key);
             if (found == keys_.end()) continue;
-            auto& released = found->second;
-            const auto streak = now - released.gap_end;
-            if (streak > longest_streak) released.gap_end = now + (std::min)(streak / streak_per_gap, longest_gap);
-            gap_end = (std::max)(gap_end, released.gap_end);
-            released.queues.front()->gap_end = gap_end;
-            wake_one(*released.queues.front());
+            begin_gap_if_due(found->second, now);
+            not_before = (std::max)(not_before, found->second.streak_start);
+            wake_one(*found->second.queues.front(), not_before);
         }
     }
 
-    /// Wakes a thread again, because its attempt may have overtaken the release.
+    /// Wakes a thread again, because its attempt may have overtaken the release. The next queues get a chance too,
+    /// because the first may belong to a multi_lock that is still waiting for another key.
     void on_release_answered(const std::vector<std::string>& keys, clock::time_point now) noexcept {
         for (const auto& key : keys) {
             const auto found = keys_.find(key);
             if (found == keys_.end()) continue;
-            auto& queues = found->second.queues;
-            for (const auto& each : queues)
+            auto& [queues, streak_start] = found->second;
+            int position = 0;
+            for (const auto& each : queues) {
                 each->last_answer = now;
-            wake_one(*queues.front());
+                if (position < max_pollers) wake_one(*each, streak_start);
+                ++position;
+            }
             queues.splice(queues.end(), queues, queues.begin());
         }
     }
 
 private:
-    // Enough to fill a semaphore quickly, and half of a default pool.
+    // Enough threads to fill a semaphore quickly, but not so many that their attempts delay a release.
     static constexpr int max_pollers = 8;
+    // Polls leave half of a pool to the holders, and a larger pool does not make more of them worthwhile.
+    static constexpr int max_polls_in_flight = 8;
+    // Beyond that, a poll is put off as if its wait were a long one.
+    static constexpr milliseconds postponement{50};
     // An answer this recent shows that Redis is up. Otherwise, a new wait has to find out, so that it can fail fast.
     static constexpr milliseconds recent_answer{20};
     // A queue without an answer for this long may have a stalled thread at its front, so the others try too.
     static constexpr milliseconds patience{1'000};
-    // While too many polls are in flight, another one is put off as if its wait were a long one.
-    static constexpr milliseconds postponement{50};
     // Gaps take a tenth of the time. They are saved up, because a thread cannot sleep for a few microseconds, and are
     // limited, because a long hold should not delay its successor.
     static constexpr int streak_per_gap = 10;
@@ -143,20 +155,26 @@ private:
     struct queue {
         std::list<waiter*> waiters;
         std::optional<clock::time_point> last_answer;  // Empty after a failure.
-        clock::time_point gap_end;
+        clock::time_point not_before;                  // The end of a gap.
     };
 
-    // A key has several queues if multi_locks overlap or options differ. Its releases wake them in rotation.
     struct contended_key {
-        std::list<std::shared_ptr<queue>> queues;
-        clock::time_point gap_end;
+        std::list<std::shared_ptr<queue>> queues;  // Several if multi_locks overlap. They take turns at the front.
+        clock::time_point streak_start;            // In the future during a gap.
     };
+
+    // While our threads pass a lock on without a break, other processes never find it free. So each such streak is
+    // followed by a gap.
+    static void begin_gap_if_due(contended_key& released, clock::time_point now) noexcept {
+        const auto streak = now - released.streak_start;
+        if (streak > longest_streak) released.streak_start = now + (std::min)(streak / streak_per_gap, longest_gap);
+    }
 
     [[nodiscard]] static clock::time_point end_of_pause(const waiter& self) noexcept {
-        if (self.is_woken) return self.line->gap_end;
+        if (self.is_woken) return self.line->not_before;
         if (!self.polls_since) return self.paused_at + std::max<clock::duration>(self.pause, patience);
         const auto start = (std::max)(self.paused_at, *self.polls_since);
-        return (std::max)(start + self.pause, self.line->gap_end);
+        return (std::max)(start + self.pause, self.line->not_before);
     }
 
     [[nodiscard]] static bool was_answered(const queue& line, milliseconds within, clock::time_point now) noexcept {
@@ -180,7 +198,8 @@ private:
         self.line = line;
         promote(*line, now);
         if (existing) return;
-        // Two threads that alternate get a new queue for each turn, and need gaps too, so a first streak is backdated.
+        // Two threads that alternate get a new queue for each turn, so their streak would never grow. Counting it from the
+        // last multiple of longest_streak gives them a gap equally often.
         const auto streak_start = now - now.time_since_epoch() % longest_streak;
         for (const auto& key : self.terms.keys) {
             const auto [entry, is_new] = keys_.try_emplace(key, contended_key{{line}, streak_start});
@@ -198,8 +217,8 @@ private:
     }
 
     void end_attempt(waiter& self) noexcept {
-        if (self.is_in_flight) --in_flight_;
-        self.is_in_flight = false;
+        if (self.is_poll_in_flight) --polls_in_flight_;
+        self.is_poll_in_flight = false;
     }
 
     // Lets the first parked thread poll if there is room for it.
@@ -213,7 +232,8 @@ private:
         (*next)->notify();
     }
 
-    static void wake_one(queue& line) noexcept {
+    static void wake_one(queue& line, clock::time_point not_before) noexcept {
+        line.not_before = (std::max)(line.not_before, not_before);
         for (auto* const each : line.waiters) {
             if (!each->polls_since) return;
             if (each->is_woken) continue;
@@ -223,7 +243,7 @@ private:
     }
 
     std::map<std::string, contended_key> keys_;
-    int in_flight_ = 0;
+    int polls_in_flight_ = 0;
 };
 
 }  // namespace detail
