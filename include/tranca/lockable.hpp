@@ -11,6 +11,7 @@
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lockable_state.hpp>
+#include <tranca/detail/system/exit_detection.hpp>
 #include <tranca/renewing_guard.hpp>
 
 namespace tranca {
@@ -50,6 +51,7 @@ public:
     explicit lockable(Lock primitive) {
         static_assert(!std::is_base_of_v<counting_semaphore, Lock>,
                       "a semaphore has several holders, so use its guard");
+        static_cast<void>(&detail::os::is_loading_thread_watched<Lock>);
         state_ = new detail::lockable_state{std::make_unique<Lock>(std::move(primitive))};
     }
 

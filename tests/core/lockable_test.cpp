@@ -158,8 +158,11 @@ protected:
                 std::this_thread::sleep_for(duration);
                 ::_exit(0);  // Spares the static objects that belong to the parent.
             });
-            static lockable adapter{px_lock{redis, "thing", {3s}}};
-            before(adapter);
+            const auto create = [this] {
+                static lockable adapter{px_lock{redis, "thing", {3s}}};
+                return &adapter;
+            };
+            before(*std::async(std::launch::async, create).get());  // A worker may be the first to need it.
             std::this_thread::sleep_for(200ms);
             std::exit(1);
         }};

@@ -9,6 +9,10 @@ namespace detail::os {
 /// Enables exit detection. A class whose destructor uses may_be_destroyed_by_exit() calls this in its constructor.
 void watch_for_exit() noexcept;
 
+/// Enables it for the thread that loads a program that uses this variable, in case other threads create all the objects.
+template <class User>
+inline const bool is_loading_thread_watched = (watch_for_exit(), true);
+
 /// Returns whether the main thread has begun to exit. MinGW has no hook that runs before static destructors, so on
 /// Windows this returns whether the object has static storage duration.
 [[nodiscard]] bool may_be_destroyed_by_exit(const void* object) noexcept;

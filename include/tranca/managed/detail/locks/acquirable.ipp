@@ -20,6 +20,7 @@ guard reenter(const detail::lock_context& lock) try {
 
 acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept
     : impl_(std::move(impl)), event_scope_(impl_->context().client().event_scope()) {
+    static_cast<void>(&detail::os::is_loading_thread_watched<acquirable>);
     detail::os::watch_for_exit();
 }
 

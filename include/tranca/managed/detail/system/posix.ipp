@@ -34,9 +34,6 @@ void call_around_fork(void (*before)(), void (*in_parent)(), void (*in_child)())
     ::pthread_atfork(before, in_parent, in_child);
 }
 
-[[maybe_unused]] static const bool is_loading_thread_watched =
-    (watch_for_exit(), true);  // main() may never create a lock.
-
 std::thread start_thread(std::function<void()> work) { return start_thread_without_signals(std::move(work)); }
 
 std::string make_private_directory(const std::string& prefix) {
