@@ -29,7 +29,7 @@ tranca::managed::mutex offer_lock(const tranca::managed::client& redis, const st
     return {redis, market + ":" + offer};
 }
 
-bool list_item(tranca::managed::client& redis, const std::string& item, const std::string& seller, int price) {
+bool list_item(tranca::managed::client& redis, const std::string& item, const std::string& seller, double price) {
     const std::string offer = item + "." + seller;
     return tranca::managed::with(offer_lock(redis, offer), [&](tranca::managed::guard& held) {
         if (redis.command("SISMEMBER", inventory_key(seller), item).integer() == 0) return false;
@@ -44,11 +44,13 @@ bool buy_item(tranca::managed::client& redis, const std::string& buyer, const st
     auto held = offer_lock(redis, offer).try_acquire_for(10s);
     if (!held) return false;
 
-    const auto price = redis.command("ZSCORE", market, offer).integer_or(-1);
-    if (price < 0 || price > redis.command("HGET", user_key(buyer), "funds").integer()) return false;
+    const auto listed = redis.command("ZSCORE", market, offer);
+    if (listed.is_nil()) return false;
+    const double price = listed.real();
+    if (price > redis.command("HGET", user_key(buyer), "funds").real()) return false;
     held.commit({
-        {"HINCRBY", user_key(seller), "funds", price},
-        {"HINCRBY", user_key(buyer), "funds", -price},
+        {"HINCRBYFLOAT", user_key(seller), "funds", price},
+        {"HINCRBYFLOAT", user_key(buyer), "funds", -price},
         {"SADD", inventory_key(buyer), item},
         {"ZREM", market, offer},
     });
@@ -64,11 +66,11 @@ int main(int argc, char** argv) try {
     redis.command("HSET", user_key("frank"), "funds", 43);
     redis.command("HSET", user_key("bill"), "funds", 125);
 
-    std::cout << std::boolalpha << "frank lists his lamp: " << list_item(redis, "lamp", "frank", 97) << '\n';
+    std::cout << std::boolalpha << "frank lists his lamp: " << list_item(redis, "lamp", "frank", 9.99) << '\n';
     std::cout << "bill buys it: " << buy_item(redis, "bill", "lamp", "frank") << '\n';
     std::cout << "bill buys it again: " << buy_item(redis, "bill", "lamp", "frank") << '\n';
     for (const auto* const user : {"frank", "bill"})
-        std::cout << user << " has " << redis.command("HGET", user_key(user), "funds").integer() << " in cash and "
+        std::cout << user << " has " << redis.command("HGET", user_key(user), "funds").real() << " in cash and "
                   << redis.command("SCARD", inventory_key(user)).integer() << " in the inventory\n";
 
     redis.command("DEL", market, inventory_key("frank"), inventory_key("bill"), user_key("frank"), user_key("bill"));
