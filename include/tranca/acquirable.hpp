@@ -22,12 +22,6 @@ namespace detail {
 class lockable_state;
 }
 
-/// The result of holder(), which says who has a lock and for how much longer.
-struct lock_holder {
-    std::string owner_token;                ///< The value of the key, which ends in a host name and process ID.
-    std::optional<milliseconds> remaining;  ///< The rest of the TTL, or std::nullopt if the key has none.
-};
-
 /// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
 /// adds waiting, error handling and the guard.
 ///
@@ -45,6 +39,12 @@ struct lock_holder {
 /// does not occupy the connection between its attempts. It must outlive the calls on it.
 class acquirable {
 public:
+    /// The result of holder(), which says who has a lock and for how much longer.
+    struct holder_info {
+        std::string owner_token;                ///< The value of the key, which ends in a host name and process ID.
+        std::optional<milliseconds> remaining;  ///< The rest of the TTL, or std::nullopt if the key has none.
+    };
+
     /// Destroys the primitive. Guards that were acquired through it stay valid.
     virtual ~acquirable() = default;
 
@@ -131,7 +131,7 @@ protected:
     ///
     /// @return the holder, or std::nullopt if the lock is free.
     /// @throws error if Redis is unavailable or rejects a command, such as PTTL for an ACL user without that permission.
-    [[nodiscard]] std::optional<lock_holder> holder() const;
+    [[nodiscard]] std::optional<holder_info> holder() const;
 
     /// @cond INTERNAL
     acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept

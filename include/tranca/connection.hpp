@@ -108,8 +108,9 @@ public:
     /// application learns that its work has outlasted a TTL. Call this before the connection is used.
     ///
     /// Each acquire reports `asked` and one outcome. Each `acquired` is followed by at most one `lease_lost`, and then by
-    /// exactly one of `released`, `release_expired`, `release_taken` and `release_unknown`. Polls, renewals, operations on
-    /// a detached token and the guards that a forked child inherits report nothing.
+    /// exactly one of `released`, `release_expired`, `release_taken` and `release_unknown`. Polls, successful renewals,
+    /// operations on a detached token and the guards that a forked child inherits report nothing. A renewing_guard reports
+    /// a loss on its renewal thread, which a hanging request delays, so use `on_lost` to interrupt work.
     ///
     /// @param handler A thread-safe function, which runs on the thread of the operation and so delays it. It may use the
     ///     connection, but must not own a copy of it or a lock on it, because it lives as long as the pool.
@@ -127,7 +128,7 @@ public:
     /// @return the reply.
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
     ///     behind.
-    /// @throws error for an error reply, or if the connection fails. It names the command but none of its values, and
+    /// @throws error for an error reply, or if the connection fails. It names the command rather than its arguments, and
     ///     in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments) const;
 

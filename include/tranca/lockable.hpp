@@ -39,6 +39,8 @@ class counting_semaphore;
 /// Because leases are renewed, **nested guards in opposite orders deadlock forever**. One std::scoped_lock over all the
 /// adapters avoids that, but under contention it is many times slower than a multi_lock.
 ///
+/// An event handler must not wait for the adapter that it is told about, whose thread may still have its turn.
+///
 /// A forked child starts afresh, without the hold of its parent. It must not unlock that hold once it has locked the
 /// adapter itself. With libc++, std::condition_variable_any terminates the program if relocking throws.
 class lockable {

@@ -35,7 +35,7 @@ public:
         for (const auto& each : std::exchange(shared_->entries, {})) {
             if (each.type == event::kind::acquired) acquired_ = each;
             const auto name = std::string{to_string(each.type)};
-            if (name.find("lease") != std::string::npos) {
+            if (name == "lease_lost" || name.rfind("release", 0) == 0) {
                 EXPECT_TRUE(each.key == acquired_.key && each.since == acquired_.since) << name;
             }
             names += (names.empty() ? "" : " ") + name;

@@ -39,7 +39,8 @@ TEST_F(Numbers, AreNeverTruncatedOrQuoted) {
             << text;
         EXPECT_TRUE(fails_with(errc::protocol, [&] { return echo(text).integer_or(0); })) << text;
     }
-    for (const auto* const text : {"9,99", "1.5x", "1.2.3", "", " 1", "-", "1e", "nan", "0x10", "1e999", "1e-999"})
+    for (const auto* const text :
+         {"9,99", "1.5x", "1.2.3", "", " 1", "+1", "-", "1e", "nan", "0x10", "1e999", "1e-999"})
         EXPECT_EQ(error_of([&] { return echo(text).real(); }).text(), "expected a number, but got a string") << text;
 }
 

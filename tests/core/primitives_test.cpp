@@ -409,7 +409,6 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
     EXPECT_TRUE(brief.try_acquire_for(1s));
 }
 
-// The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
 TYPED_TEST(Lease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
     event_recorder events{this->proxied};
     {
@@ -418,8 +417,15 @@ TYPED_TEST(Lease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
     }
     EXPECT_GE(events.entries().back().elapsed, 1'500ms);
     EXPECT_EQ(events.take(), "asked acquired release_expired");
+
+    auto held = this->make_on(this->proxied, {1s}).acquire();
+    std::this_thread::sleep_for(1'500ms);
+    this->server.sigkill();
+    held = {};
+    EXPECT_EQ(events.take(), "asked acquired lease_lost release_unknown");
 }
 
+// The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
 TYPED_TEST(Lease, LeavesAMarginAndAnAllowanceForDrift) {
     const auto expect_lease_of = [&](milliseconds expected, const lock_options& options) {
         const auto before = clock::now();

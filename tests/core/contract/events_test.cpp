@@ -124,5 +124,13 @@ TEST_F(EventDetails, OmitAnOwnerTokenThatTheClientOfTheApplicationQuotes) {
                 AllOf(HasSubstr("cannot send"), Not(HasSubstr(held.owner_token().substr(0, 16)))));
 }
 
+TEST_F(EventDetails, OmitAPasswordThatTheServerQuotes) {
+    const fake_server quoting{always_error("WRONGPASS s3cret is wrong")};
+    const connection own{"redis://:s3cret@" + quoting.where().text()};
+    const event_recorder events{own};
+    EXPECT_TRUE(fails_with(errc::authentication, [&] { return px_lock{own, "thing"}.acquire(); }));
+    EXPECT_THAT(events.entries().back().detail, AllOf(HasSubstr("WRONGPASS"), Not(HasSubstr("s3cret"))));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -5,7 +5,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-TRANCA_INLINE std::optional<lock_holder> acquirable::holder() const {
+TRANCA_INLINE std::optional<acquirable::holder_info> acquirable::holder() const {
     constexpr std::string_view get_with_ttl = R"lua(
 local owner = redis.call('GET', KEYS[1])
 if not owner then return nil end
@@ -16,7 +16,7 @@ return {owner, redis.call('PTTL', KEYS[1])}
             return store_->redis.command({"EVAL", get_with_ttl, "1", main_key()});
         });
         if (found.is_nil()) return std::nullopt;
-        lock_holder result{found[0].text(), milliseconds{found[1].integer()}};
+        holder_info result{found[0].text(), milliseconds{found[1].integer()}};
         if (result.remaining < milliseconds::zero()) result.remaining.reset();
         return result;
     } catch (const error& failure) {

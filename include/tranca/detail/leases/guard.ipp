@@ -81,6 +81,7 @@ TRANCA_INLINE release_result guard::postpone_release(std::string_view reason) no
     if (lease_.may_release_later) store_->release_later(lease_.owner);
     lease_.may_release_later = false;
     lease_.is_release_in_doubt = true;
+    if (!lease_.was_given_up_in_time) report_loss("the lease had ended before it was released");
     lease_.events.on_release(*store_, release_result::unknown, reason);
     return release_result::unknown;
 }

@@ -124,6 +124,8 @@ public:
         ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
         if (options.tls) secure(*context_, [&] { handshake(*context_, options, true); });
         else with_tls_hint([&] { handshake(*context_, options, is_addition); });
+        const bool has_logged_in = !options.password.empty() || options.database != 0;
+        if (has_logged_in) may_need_tls_ = false;
     }
 
     /// Calls the application's factory, and gives its context the default timeout unless it has one.

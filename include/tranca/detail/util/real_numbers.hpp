@@ -76,6 +76,7 @@ template <class Real>
     if (text == "inf" || text == "+inf") return infinity;
     if (text == "-inf") return -infinity;
     if (text.find_first_not_of("0123456789.eE+-") != std::string_view::npos) return std::nullopt;
+    if (!text.empty() && text.front() == '+') return std::nullopt;  // Only a stream would accept it.
     return parse_finite<double>(text);
 }
 
