@@ -30,15 +30,16 @@ workload::workload(workload_settings settings, const client_options& options) : 
                         quorum_options{LEASE_FIELDS(lease_), .time_limit = settings_.time_limit});
 }
 
-tranca::connection& workload::connection_of_this_thread() const {
+const tranca::connection& workload::core_connection() const {
     const auto& where = redis().where();
     const tranca::connection_options options{.host = where.host,
                                              .port = where.port,
                                              .unix_socket = where.path,
                                              .connect_timeout = where.connect_timeout,
                                              .command_timeout = where.command_timeout};
-    const std::lock_guard lock{connections_mutex_};
-    return connections_.try_emplace(std::this_thread::get_id(), options).first->second;
+    const std::lock_guard lock{connection_mutex_};
+    if (!connection_) connection_.emplace(options);
+    return *connection_;
 }
 
 std::vector<std::string> workload::kinds() const {
@@ -97,8 +98,7 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
         std::ranges::shuffle(names, random);
         names.resize(1 + random() % 2);
-        if (kind == "multi_lock")
-            return {names, share(tranca::multi_lock{connection_of_this_thread(), names, {settings_.ttl}})};
+        if (kind == "multi_lock") return {names, share(tranca::multi_lock{core_connection(), names, {settings_.ttl}})};
         if (names.size() == 1) return {names, mutex{redis(), names.front(), {LEASE_FIELDS(lease)}}};
         return {names, multi_mutex{redis(), std::span<const std::string>{names}, {LEASE_FIELDS(lease)}}};
     }
@@ -108,18 +108,16 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
             {name},
             quorum_mutex{
                 std::span<const client>{clients_}, name, {LEASE_FIELDS(lease), .time_limit = settings_.time_limit}}};
-    if (kind == "px")
-        return {{name}, share(tranca::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
-    if (kind == "fenced")
-        return {{name}, share(tranca::fenced_lock{connection_of_this_thread(), name, {settings_.ttl}})};
+    if (kind == "px") return {{name}, share(tranca::px_lock{core_connection(), name, {.ttl = settings_.ttl}})};
+    if (kind == "fenced") return {{name}, share(tranca::fenced_lock{core_connection(), name, {settings_.ttl}})};
     if (kind == "atomic_semaphore") {
-        const tranca::atomic_semaphore calls{connection_of_this_thread(), name, settings_.limit, {settings_.ttl}};
+        const tranca::atomic_semaphore calls{core_connection(), name, settings_.limit, {settings_.ttl}};
         return {{name}, share(calls), 1};
     }
     if (kind == "guarded_semaphore")
         return {{name},
                 share(tranca::guarded_semaphore{
-                    connection_of_this_thread(), name, settings_.limit, {.ttl = settings_.ttl}, {.ttl = 300ms}}),
+                    core_connection(), name, settings_.limit, {.ttl = settings_.ttl}, {.ttl = 300ms}}),
                 1};
     throw std::runtime_error{"unknown kind of lock: " + kind};
 }
@@ -132,14 +130,13 @@ turn workload::exclusive_turn(const lease_options& lease, const replicas& wanted
     };
     if (kind == "mutex") return turn_on(mutex{redis(), name, {LEASE_FIELDS(lease), .replicas = wanted}});
     if (kind == "shared") return turn_on(shared_mutex{redis(), name, {LEASE_FIELDS(lease), .replicas = wanted}});
-    if (kind == "naive") return turn_on(share(tranca::naive_lock{connection_of_this_thread(), name}));
+    if (kind == "naive") return turn_on(share(tranca::naive_lock{core_connection(), name}));
     if (kind == "numbered")
         return turn_on(semaphore{redis(), name, 1, {LEASE_FIELDS(lease), .numbered = true, .replicas = wanted}}, 1);
     if (kind == "clock_semaphore") {
         const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
         return turn_on(
-            share(tranca::clock_semaphore{connection_of_this_thread(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}),
-            1);
+            share(tranca::clock_semaphore{core_connection(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}), 1);
     }
     if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};
     const std::vector<std::string> names{name + ".a", name + ".b"};

@@ -12,12 +12,10 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <random>
 #include <string>
-#include <thread>
 #include <variant>
 #include <vector>
 
@@ -123,7 +121,7 @@ public:
     [[nodiscard]] client& redis() const { return clients_.front(); }
 
 private:
-    [[nodiscard]] tranca::connection& connection_of_this_thread() const;
+    [[nodiscard]] const tranca::connection& core_connection() const;  // shared by all threads
     [[nodiscard]] lease_options random_lease(std::mt19937_64& random) const;
     [[nodiscard]] turn make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
                                  std::mt19937_64& random) const;
@@ -131,8 +129,8 @@ private:
     workload_settings settings_;
     lease_options lease_;
     mutable std::vector<client> clients_;
-    mutable std::mutex connections_mutex_;
-    mutable std::map<std::thread::id, tranca::connection> connections_;
+    mutable std::mutex connection_mutex_;
+    mutable std::optional<tranca::connection> connection_;
     std::optional<quorum_mutex> quorum_;  // reused because it remembers its last fencing token
 };
 
