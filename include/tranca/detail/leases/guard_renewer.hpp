@@ -131,7 +131,7 @@ private:
     void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
 
     void expire_guard_if_ended() noexcept {
-        if (time_left().count() == 0) expire_guard();
+        if (time_left().count() == 0 && !is_given_up_) expire_guard();  // give_up() ends a valid lease too.
     }
 
     [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
