@@ -63,9 +63,10 @@ TEST_F(QueuePolicy, LetsOnlyTheFirstThreadPoll) {
 
 TEST_F(QueuePolicy, PromotesThreadsInOrderAndRestartsTheirPause) {
     auto &first = join(), &canceled = join(), &second = join(), &third = join();
+    first.is_notified = false;
     now += 500ms;
     policy.leave(canceled, gave_up, now);
-    EXPECT_FALSE(second.is_notified);
+    EXPECT_FALSE(first.is_notified || second.is_notified);
     policy.leave(first, acquired, now);
     EXPECT_TRUE(second.is_notified);
     EXPECT_EQ(sleep_of(second), pause);
@@ -107,7 +108,7 @@ TEST_F(QueuePolicy, LetsAsManyThreadsPollAsThereArePermitsUpToEight) {
     }
 }
 
-TEST_F(QueuePolicy, WakesTheNextThreadOnlyIfOneLeavesASemaphore) {
+TEST_F(QueuePolicy, WakesTheNextThreadAfterAGrantOnlyForASemaphore) {
     for (const int limit : {1, 2}) {
         auto &first = join({"a"}, limit), &second = join({"a"}, limit);
         policy.leave(first, acquired, now);

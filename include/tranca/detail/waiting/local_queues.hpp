@@ -15,11 +15,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The default for the `stop` parameter of a wait.
-struct never_stop {
-    [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
-};
-
 /// The waiting threads of one connection. This class is thread-safe.
 class local_queues {
 public:

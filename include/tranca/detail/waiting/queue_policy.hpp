@@ -108,13 +108,11 @@ public:
 
     /// Wakes a thread whose attempt can follow the release to the server, which saves a round trip.
     void on_release_sent(const std::vector<std::string>& keys, clock::time_point now) noexcept {
-        auto not_before = now;  // A gap on one key of a multi_lock also holds back the waiters for its later keys.
         for (const auto& key : keys) {
             const auto found = keys_.find(key);
             if (found == keys_.end()) continue;
             begin_gap_if_due(found->second, now);
-            not_before = (std::max)(not_before, found->second.streak_start);
-            wake_one(*found->second.queues.front(), not_before);
+            wake_one(*found->second.queues.front(), found->second.streak_start);
         }
     }
 
@@ -144,7 +142,7 @@ private:
     static constexpr milliseconds postponement{50};
     // An answer this recent shows that Redis is up. Otherwise, a new wait has to find out, so that it can fail fast.
     static constexpr milliseconds recent_answer{20};
-    // A queue without an answer for this long may have a stalled thread at its front, so the others try too.
+    // A queue without an answer for this long, and for two pauses, may have a stalled front, so the others try too.
     static constexpr milliseconds patience{1'000};
     // Gaps take a tenth of the time. They are saved up, because a thread cannot sleep for a few microseconds, and are
     // limited, because a long hold should not delay its successor.
