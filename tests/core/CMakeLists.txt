@@ -27,6 +27,12 @@ function(tranca_use_core_plugin target)
 endfunction()
 tranca_use_core_plugin(core_cxx17_test)
 
+add_executable(core_static_lockable static_lockable.cpp)
+target_link_libraries(core_static_lockable PRIVATE tranca::tranca)
+tranca_warnings(core_static_lockable)
+tranca_test_flags(core_static_lockable)
+tranca_add_check(core_static_lockable core_static_lockable)
+
 if(TRANCA_CORE_HAS_TLS)
   add_executable(core_static_guard static_guard.cpp)
   target_link_libraries(core_static_guard PRIVATE tranca::tranca)
