@@ -47,9 +47,9 @@ struct connection_state {
 /// @endcode
 ///
 /// Each request takes a context, makes one round trip, and gives the context back. The next request may get another
-/// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on a context
-/// has a timeout, and none raises SIGPIPE. On macOS and FreeBSD, that does not cover what a context factory writes
-/// itself, so ignore the signal if you use one there.
+/// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on an owned
+/// context has a timeout, whereas each adapter describes its own limits. No request on a context raises SIGPIPE. On
+/// macOS and FreeBSD, that does not cover what a context factory writes itself, so ignore the signal if you use one.
 ///
 /// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if the
 /// server has closed them. **All addresses of a host name must lead to the same server.**
