@@ -14,8 +14,9 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
-enum class store_kind { lock, multi_lock, permits, atomic_permits };
+/// The ways in which the primitives record their holders, each of which needs its own ACL permissions. `count`
+/// is their number, and stays last.
+enum class store_kind { lock, multi_lock, permits, atomic_permits, count };
 
 /// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
 /// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
@@ -67,7 +68,7 @@ public:
 private:
     [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run);
 
-    std::array<std::atomic<bool>, 4> may_release_{};
+    std::array<std::atomic<bool>, static_cast<std::size_t>(store_kind::count)> may_release_{};
 };
 
 }  // namespace detail
