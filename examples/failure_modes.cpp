@@ -194,8 +194,8 @@ void meet(std::atomic<int>& arrivals, std::chrono::milliseconds patience) {
         std::this_thread::sleep_for(1ms);
 }
 
-// Scenario 4. A and B are threads, and neither is paused. Between its read and its write, each of them gives the other up
-// to `patience` to read too.
+// Scenario 4. A and B are threads, and neither is paused. Between its read and its write, each of them gives the other
+// up to `patience` to read too.
 std::string transfer_both_ways(connection& redis, std::chrono::milliseconds patience, const auto& lock_both) {
     redis.command("MSET", "alice", 100, "bob", 100);
     std::atomic<int> readers{0};

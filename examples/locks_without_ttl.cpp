@@ -2,8 +2,8 @@
 //
 //     locks_without_ttl [PORT]
 //
-// A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program only
-// reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
+// A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program
+// only reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
 
 #include <iostream>
 #include <set>

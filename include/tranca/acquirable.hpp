@@ -62,7 +62,8 @@ public:
         throw store_->cannot("acquire", {errc::stopped, "the wait was canceled", outcome});
     }
 
-    /// Makes a single attempt, without waiting for a holder or for other threads. A stale connection is replaced if possible.
+    /// Makes a single attempt, without waiting for a holder or for other threads. A stale connection is replaced if
+    /// possible.
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
@@ -126,11 +127,12 @@ public:
 protected:
     /// Asks Redis who holds the lock, in one round trip. This is public in the locks that have one key.
     ///
-    /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated. Passing
-    /// the token to release() frees a stuck lock, but does not stop its holder.
+    /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated.
+    /// Passing the token to release() frees a stuck lock, but does not stop its holder.
     ///
     /// @return the holder, or std::nullopt if the lock is free.
-    /// @throws error if Redis is unavailable or rejects a command, such as PTTL for an ACL user without that permission.
+    /// @throws error if Redis is unavailable or rejects a command, such as PTTL for an ACL user without that
+    ///     permission.
     [[nodiscard]] std::optional<holder_info> holder() const;
 
     /// @cond INTERNAL
@@ -148,8 +150,8 @@ protected:
         auto recovery = store_->begin(kind);
         bool has_second_chance = true;
         for (;;) {
-            // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts
-            // from before the request, so that it ends before the TTL.
+            // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease
+            // counts from before the request, so that it ends before the TTL.
             const auto owner = store_->new_owner_token();
             const auto lease_end = store_->new_lease_end();
             const auto earlier_releases = store_->unconfirmed().finished_count();

@@ -20,8 +20,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// One word of a command. Constructors with two parameters are left out on purpose, because they would take the literals
-/// in `{"INCR", "visits"}` for a pair of iterators.
+/// One word of a command. Constructors with two parameters are left out on purpose, because they would take the
+/// literals in `{"INCR", "visits"}` for a pair of iterators.
 struct argument : std::string {
     argument(std::string text) noexcept : std::string(std::move(text)) {}
     argument(std::string_view text) : std::string(text) {}

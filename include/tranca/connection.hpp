@@ -38,8 +38,8 @@ struct connection_state {
 
 }  // namespace detail
 
-/// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context, pool
-/// or client through an adapter.
+/// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context,
+/// pool or client through an adapter.
 ///
 /// @code
 /// tranca::connection server{host, port};
@@ -51,8 +51,8 @@ struct connection_state {
 /// context has a timeout, whereas each adapter describes its own limits. No request on a context raises SIGPIPE. On
 /// macOS and FreeBSD, that does not cover what a context factory writes itself, so ignore the signal if you use one.
 ///
-/// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if the
-/// server has closed them. **All addresses of a host name must lead to the same server.**
+/// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if
+/// the server has closed them. **All addresses of a host name must lead to the same server.**
 ///
 /// A connection is a handle. Its copies, locks and guards share one pool, whose contexts close with the last of them.
 /// Whatever an adapter or a factory refers to must outlive them all.
@@ -87,7 +87,8 @@ public:
     /// Opens its contexts with a function, for a setup that connection_options cannot express.
     ///
     /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
-    ///     redisSetTimeout(), or otherwise two seconds. A context that receives a RESP3 push while it is idle is replaced.
+    ///     redisSetTimeout(), or otherwise two seconds. A context that receives a RESP3 push while it is idle is
+    ///     replaced.
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
@@ -95,7 +96,8 @@ public:
 
     /// Uses the application's own context, pool or client.
     ///
-    /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or redis_plus_plus_adapter().
+    /// @param client A context_adapter, or the result of pool_adapter(), function_adapter() or
+    ///     redis_plus_plus_adapter().
     explicit connection(const adapter& client);
 
     /// Creates another handle to the same pool. A move copies too, so a connection is never empty.
@@ -107,13 +109,14 @@ public:
     /// Sets the function that receives the events of all locks on this connection and its copies, which is how an
     /// application learns that its work has outlasted a TTL. Call this before the connection is used.
     ///
-    /// Each acquire reports `asked` and one outcome. Each `acquired` is followed by at most one `lease_lost`, and then by
-    /// exactly one of `released`, `release_expired`, `release_taken` and `release_unknown`. Polls, successful renewals,
-    /// operations on a detached token and the guards that a forked child inherits report nothing. A renewing_guard reports
-    /// a loss on its renewal thread, which a hanging request delays, so use `on_lost` to interrupt work.
+    /// Each acquire reports `asked` and one outcome. Each `acquired` is followed by at most one `lease_lost`, and then
+    /// by exactly one of `released`, `release_expired`, `release_taken` and `release_unknown`. Polls, successful
+    /// renewals, operations on a detached token and the guards that a forked child inherits report nothing. A
+    /// renewing_guard reports a loss on its renewal thread, which a hanging request delays, so use `on_lost` to
+    /// interrupt work.
     ///
-    /// @param handler A thread-safe function, which runs on the thread of the operation and so delays it. It may use the
-    ///     connection, but must not own a copy of it or a lock on it, because it lives as long as the pool.
+    /// @param handler A thread-safe function, which runs on the thread of the operation and so delays it. It may use
+    ///     the connection, but must not own a copy of it or a lock on it, because it lives as long as the pool.
     void on_event(std::function<void(const event&)> handler) const { state_->on_event = std::move(handler); }
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
@@ -128,8 +131,8 @@ public:
     /// @return the reply.
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
     ///     behind.
-    /// @throws error for an error reply, or if the connection fails. It names the command rather than its arguments, and
-    ///     in_doubt() is true if the command may have run.
+    /// @throws error for an error reply, or if the connection fails. It names the command rather than its arguments,
+    ///     and in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments) const;
 
     /// Runs a command that is written without braces, as in `command("INCRBY", key, 5)`.

@@ -19,8 +19,8 @@ inline namespace TRANCA_ABI {
 
 class counting_semaphore;
 
-/// Adapts a lock for std::lock_guard, std::unique_lock and std::scoped_lock. Those cannot extend a lease, so the adapter
-/// renews it with a renewing_guard.
+/// Adapts a lock for std::lock_guard, std::unique_lock and std::scoped_lock. Those cannot extend a lease, so the
+/// adapter renews it with a renewing_guard.
 ///
 /// @code
 /// tranca::lockable stock{tranca::px_lock{connection, "stock"}};
@@ -32,9 +32,10 @@ class counting_semaphore;
 ///
 /// For fence(), commit() or renewal_options, use a renewing_guard instead.
 ///
-/// Threads may share an object of this class. They take turns in FIFO order before they contact Redis, so a holder whose lease
-/// has ended never releases that of another thread. During an outage, they therefore also fail one after another, which
-/// only the timed functions bound. Like std::mutex, the adapter is not reentrant and cannot be copied or moved.
+/// Threads may share an object of this class. They take turns in FIFO order before they contact Redis, so a holder
+/// whose lease has ended never releases that of another thread. During an outage, they therefore also fail one after
+/// another, which only the timed functions bound. Like std::mutex, the adapter is not reentrant and cannot be copied or
+/// moved.
 ///
 /// Because leases are renewed, **nested guards in opposite orders deadlock forever**. One std::scoped_lock over all the
 /// adapters avoids that, but under contention it is many times slower than a multi_lock.
@@ -60,8 +61,8 @@ public:
     lockable(const lockable&) = delete;
     lockable& operator=(const lockable&) = delete;
 
-    /// Releases the lock if the calling thread has locked it. The lease of another thread is left to expire, because exit()
-    /// destroys a static adapter while that thread may still be working. It may finish its call and unlock.
+    /// Releases the lock if the calling thread has locked it. The lease of another thread is left to expire, because
+    /// exit() destroys a static adapter while that thread may still be working. It may finish its call and unlock.
     ~lockable() { detail::lockable_state::dispose(state_, this); }
 
     /// Waits for as long as the lock is busy.

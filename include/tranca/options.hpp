@@ -40,9 +40,9 @@ struct connection_options {
     int max_connections = 16;          ///< The number of contexts that concurrent requests may open.
     std::optional<tls_options> tls{};  ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
 
-    /// Parses `host:port`, `redis://user:password@host:port/database`, the same with `rediss://` for TLS, or `unix:///path`.
-    /// `valkey://` and `valkeys://` are equivalent to the first two schemes.
-    /// The query parameters are `db`, `connect_timeout`, `command_timeout`, `max_connections` and those of tls_options.
+    /// Parses `host:port`, `redis://user:password@host:port/database`, the same with `rediss://` for TLS, or
+    /// `unix:///path`. `valkey://` and `valkeys://` are equivalent to the first two schemes. The query parameters are
+    /// `db`, `connect_timeout`, `command_timeout`, `max_connections` and those of tls_options.
     ///
     /// @throws error with errc::invalid_url if the URL is malformed or needs managed::client. The message never
     ///     contains the password.

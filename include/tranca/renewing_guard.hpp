@@ -30,12 +30,13 @@ struct renewal_options {
     /// error with errc::lease_lost, which says why the lease was not renewed.
     ///
     /// It is called at most once, as soon as the lease ends before the guard gives it up. A renewal that hangs does not
-    /// delay the call, but a commit() that is under way does, and counts as a loss if its outcome is unknown. The function
-    /// runs on a second thread, with the signal mask of the thread that created the guard, and its exceptions are ignored.
+    /// delay the call, but a commit() that is under way does, and counts as a loss if its outcome is unknown. The
+    /// function runs on a second thread, with the signal mask of the thread that created the guard, and its exceptions
+    /// are ignored.
     ///
     /// A release waits for the call, so the function must not use its guard, or wait for a thread that does. It should
-    /// capture a std::weak_ptr to the guard's owner, because a std::shared_ptr would keep the lock forever. It may drop the
-    /// last reference to that owner.
+    /// capture a std::weak_ptr to the guard's owner, because a std::shared_ptr would keep the lock forever. It may drop
+    /// the last reference to that owner.
     std::function<void(const error&)> on_lost{};
 };
 

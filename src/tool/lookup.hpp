@@ -29,10 +29,10 @@ using namespace managed;
 /// except that atomic semaphores which the ACL user cannot read only cause a warning.
 [[nodiscard]] std::vector<lock_state> matching_locks(client& redis, const report_options& options);
 
-/// Returns the state of the lock named by options.pattern, which may be free. The name stands for the first of these that
-/// is in use: a key with one of the prefixes, a book semaphore, the name after one of the prefixes, or any other key in
-/// one of tranca's formats. If none is, but the key holds other data, the result is nullopt. Throws if the name is
-/// ambiguous, because locks with that name are held under several prefixes.
+/// Returns the state of the lock named by options.pattern, which may be free. The name stands for the first of these
+/// that is in use: a key with one of the prefixes, a book semaphore, the name after one of the prefixes, or any other
+/// key in one of tranca's formats. If none is, but the key holds other data, the result is nullopt. Throws if the name
+/// is ambiguous, because locks with that name are held under several prefixes.
 [[nodiscard]] std::optional<lock_state> named_lock(const client& redis, const report_options& options);
 
 /// Throws if acquiring permits in `key` would damage a core semaphore or other data, or if the job names an

@@ -1,4 +1,5 @@
-// A smoke test of tranca/managed/asio.hpp with Boost.Asio. The full tests in features/asio_test.cpp use standalone Asio.
+// A smoke test of tranca/managed/asio.hpp with Boost.Asio. The full tests in features/asio_test.cpp use standalone
+// Asio.
 #define TRANCA_BOOST_ASIO
 #include <gtest/gtest.h>
 

@@ -54,7 +54,8 @@ private:
     bool pipe_was_pending_{false};
 };
 
-// Handles a signal until the end of the scope, and records whether it has arrived. Only one instance may exist at a time.
+// Handles a signal until the end of the scope, and records whether it has arrived. Only one instance may exist at a
+// time.
 class recorded_signal {
 public:
     explicit recorded_signal(int number) : number_(number) {

@@ -21,8 +21,8 @@ inline namespace TRANCA_ABI {
 /// const auto held = tranca::px_lock{borrowed, "invoices"}.acquire();
 /// @endcode
 ///
-/// Requests use the context's timeout, or wait up to 30 seconds for a reply if it has none. Read the replies to your own
-/// commands before using a lock, which each request verifies with a pipelined ECHO. If that check or the connection
+/// Requests use the context's timeout, or wait up to 30 seconds for a reply if it has none. Read the replies to your
+/// own commands before using a lock, which each request verifies with a pipelined ECHO. If that check or the connection
 /// fails, or a request times out, the context's `err` is set. It is never reconnected, because redisReconnect() would
 /// forget AUTH and SELECT, so repair it yourself, or keep a copy of the adapter and call reset().
 ///
@@ -45,8 +45,8 @@ public:
     /// Replaces the context, for example a broken one, for all copies of this adapter and their locks and guards. Any
     /// thread may call this, and waits for a request in progress.
     ///
-    /// @throws error with errc::timeout if the context does not become free within 30 seconds, or with errc::invalid_argument
-    ///     if this thread is itself in a request.
+    /// @throws error with errc::timeout if the context does not become free within 30 seconds, or with
+    ///     errc::invalid_argument if this thread is itself in a request.
     void reset(redisContext& context) const { borrowed_->reset(context); }
 
     /// Replaces the context as the overload for a reference does.

@@ -24,8 +24,8 @@ inline namespace TRANCA_ABI {
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
 ///     returns it to the pool. **It must block while the pool is exhausted**, because null or an exception fails the
 ///     request.
-/// @param threads Whether `borrow` is thread-safe, which is the default. It has to be if threads or a renewing_guard share
-///     the connection.
+/// @param threads Whether `borrow` is thread-safe, which is the default. It has to be if threads or a renewing_guard
+///     share the connection.
 /// @return the argument for the constructor of connection.
 template <class Borrow>
 [[nodiscard]] adapter pool_adapter(Borrow borrow, thread_safety threads = thread_safety::thread_safe) {

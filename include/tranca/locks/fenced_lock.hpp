@@ -15,8 +15,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 4: a px_lock that gives each holder a fencing token, which is larger than those of all earlier holders. Storage
-/// outside Redis can then reject the write of a paused holder, because it has already seen a larger token.
+/// Stage 4: a px_lock that gives each holder a fencing token, which is larger than those of all earlier holders.
+/// Storage outside Redis can then reject the write of a paused holder, because it has already seen a larger token.
 ///
 /// @code
 /// const tranca::fenced_lock invoices{connection, "invoices", {30s}};
@@ -42,7 +42,8 @@ public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
     /// @param server The connection to use, of which this object and its guards keep a copy.
-    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, any braces must form a hash tag.
+    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, any braces must form a hash
+    ///     tag.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     fenced_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
@@ -54,9 +55,9 @@ public:
     using acquirable::holder;
 
 private:
-    // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The stream
-    // remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a failure
-    // leaves no lock, and a request that was sent twice succeeds if it finds its own lock.
+    // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The
+    // stream remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a
+    // failure leaves no lock, and a request that was sent twice succeeds if it finds its own lock.
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         constexpr std::string_view set_with_fence = R"lua(
 local lock, fences, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]

@@ -13,8 +13,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the first stage that is fit for production, and
-/// it can share a key with any other client that follows the same pattern.
+/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the first stage that is fit for production,
+/// and it can share a key with any other client that follows the same pattern.
 ///
 /// @code
 /// const tranca::px_lock invoices{connection, "invoices", {30s}};

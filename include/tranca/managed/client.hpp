@@ -55,8 +55,8 @@ struct client_options {
     std::function<void(const event&)> on_event{};
 
     /// The number of idle connections that stay in the pool for client::command(), fenced values and the `replicas`
-    /// option. Any others are closed one second after their last use. Commands that do not block share this many connections
-    /// per server, but at least 16, and wait for a free one.
+    /// option. Any others are closed one second after their last use. Commands that do not block share this many
+    /// connections per server, but at least 16, and wait for a free one.
     std::size_t max_idle_connections = 16;
 
     /// The idle time after which a connection is no longer reused, because firewalls and load balancers silently drop

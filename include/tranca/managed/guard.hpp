@@ -87,7 +87,8 @@ public:
     /// Returns a stop token that is triggered when the lease is lost, but not when it is released.
     ///
     /// Stop callbacks run on a library thread, or in the call that detects the loss, such as extend(). They may destroy
-    /// the guard if no other thread is using it. The library thread has the signal mask of this function's first caller.
+    /// the guard if no other thread is using it. The library thread has the signal mask of this function's first
+    /// caller.
     [[nodiscard]] std::stop_token lost() const noexcept;
 
     /// Returns the fencing token, a number that increases with every holder of the lock.

@@ -19,8 +19,8 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
 /// exceeds the limit. fair_semaphore fixes this.
 ///
-/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole key**,
-/// so an attempt deletes the members of any other sorted set with that name.
+/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
+/// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
 /// Each attempt runs EXEC, which cancels any WATCH on a borrowed context. Threads may share an object of this class.
 ///

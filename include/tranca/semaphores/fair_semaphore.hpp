@@ -20,8 +20,8 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. If another client
 /// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
 ///
-/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole key**,
-/// so an attempt deletes the members of any other sorted set with that name.
+/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
+/// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
 /// The keys are NAME, NAME:owner and NAME:counter, of which the last is never deleted. Each attempt runs EXEC, which
 /// cancels any WATCH on a borrowed context. Threads may share an object of this class.

@@ -29,8 +29,8 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** a client that crashes while it holds that lock makes the semaphore busy until the lock expires. A
 /// fast clock also still expires the permits of others. atomic_semaphore fixes both.
 ///
-/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole key**,
-/// so an attempt deletes the members of any other sorted set with that name.
+/// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
+/// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
 /// The keys are those of fair_semaphore and lock:NAME. An attempt may cancel any WATCH on a borrowed context.
 /// Threads may share an object of this class.

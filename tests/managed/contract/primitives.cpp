@@ -31,7 +31,8 @@ acquired_lease await_result(wait_context& requester, const lock_context& context
     }
 }
 
-/// Acquires through tranca::managed::async and waits for the completion, so that the contract tests cover the asynchronous API.
+/// Acquires through tranca::managed::async and waits for the completion, so that the contract tests cover the
+/// asynchronous API.
 class async_lock final : public detail::lock {
 public:
     explicit async_lock(const acquirable& wrapped) : lock(context_without_events(wrapped)), wrapped_(wrapped) {}

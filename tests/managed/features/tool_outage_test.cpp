@@ -1,4 +1,5 @@
-// Tests how long `tranca run` tolerates an outage. Unlike the CLI's tests in tests/managed/system, these need the virtual clock.
+// Tests how long `tranca run` tolerates an outage. Unlike the CLI's tests in tests/managed/system, these need the
+// virtual clock.
 #include <csignal>
 
 #include "managed/support/script_calls.hpp"

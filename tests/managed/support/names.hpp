@@ -1,7 +1,7 @@
 #pragma once
 
-// Lets the tests of the managed locks use their names without qualification. Where the core has the same name, the plain
-// one means that of the managed locks, and the core's is written as in `tranca::guard`.
+// Lets the tests of the managed locks use their names without qualification. Where the core has the same name, the
+// plain one means that of the managed locks, and the core's is written as in `tranca::guard`.
 
 #include <tranca/managed.hpp>
 #include <tranca/managed/testing.hpp>

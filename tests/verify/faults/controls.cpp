@@ -53,7 +53,8 @@ void lose_held_lock(test_environment& env, const std::string& fault) {
     const auto second_value = second.read();
     first.steps.check_guard(stale);
 
-    // The writes arrive in token order, so only a register that also checks the token on reads can reject the first one.
+    // The writes arrive in token order, so only a register that also checks the token on reads can reject the first
+    // one.
     first.write(first_value + 1);
     second.write(second_value + 1);
     first.steps.release(stale);

@@ -19,8 +19,8 @@ namespace detail {
 /// Bounds a search through the application's pool, whose size is unknown and which may create contexts without end.
 class skipped_contexts {
 public:
-    /// Records a context, and returns whether the search may go on past it. That ends after a second, or when an address
-    /// or a descriptor recurs, because the pool is then lending a replacement.
+    /// Records a context, and returns whether the search may go on past it. That ends after a second, or when an
+    /// address or a descriptor recurs, because the pool is then lending a replacement.
     [[nodiscard]] bool add(const redisContext& context) {
         // The wait for an exhausted pool does not count, whereas a failed attempt to connect does.
         if (addresses_.empty() && context.err == 0) deadline_ = deadline_after(time_limit);

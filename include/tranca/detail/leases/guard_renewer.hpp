@@ -79,8 +79,8 @@ public:
         renew();
     }
 
-    /// Runs a transaction between two renewals. It makes one that is due itself, because calls in a tight loop could keep
-    /// the thread from getting the mutex.
+    /// Runs a transaction between two renewals. It makes one that is due itself, because calls in a tight loop could
+    /// keep the thread from getting the mutex.
     reply transaction(const command_list& commands) {
         const turn exclusive{*this};
         renew_if_due();
@@ -88,7 +88,8 @@ public:
         return write(&guard::transaction, commands);
     }
 
-    /// Commits between two renewals. The lease counts as ended meanwhile, because the server may already have released it.
+    /// Commits between two renewals. The lease counts as ended meanwhile, because the server may already have released
+    /// it.
     reply commit(const command_list& commands) {
         std::optional<turn> exclusive{std::in_place, *this};
         expire_guard_if_ended();

@@ -14,8 +14,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The lock of a lockable, and the threads that take turns on it. This does the work of a std::timed_mutex, which cannot
-/// tell require() who its owner is. All members are thread-safe.
+/// The lock of a lockable, and the threads that take turns on it. This does the work of a std::timed_mutex, which
+/// cannot tell require() who its owner is. All members are thread-safe.
 class lockable_state {
 public:
     /// Throws errc::invalid_argument if a renewing_guard cannot use the lock's connection.
@@ -58,7 +58,8 @@ private:
         bool is_disposed = false;  // Leases are then left to expire.
     };
 
-    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the timeout.
+    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the
+    /// timeout.
     [[nodiscard]] bool take_turn(milliseconds timeout);
 
     void keep(renewing_guard held) noexcept;

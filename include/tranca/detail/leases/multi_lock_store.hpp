@@ -23,8 +23,8 @@ namespace detail {
     return names;
 }
 
-/// The string keys of a multi_lock, which all hold the same owner token. These scripts read them with pcall, so that a key
-/// of another type counts as someone else's and does not keep the others from being released.
+/// The string keys of a multi_lock, which all hold the same owner token. These scripts read them with pcall, so that a
+/// key of another type counts as someone else's and does not keep the others from being released.
 class multi_lock_store final : public holder_store {
 public:
     multi_lock_store(const connection& server, const std::vector<std::string>& names, const lock_options& options)

@@ -31,14 +31,15 @@ void* make_limited_array(const redisReadTask* task, Count elements) {
     int depth = 0;
     for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
         ++depth;
-    // Only the outer levels of a legitimate reply are long, down to the entries of an XREAD in a commit. Deeper ones get a
-    // lower limit, because freeing an array takes time for each announced element even if none arrived.
+    // Only the outer levels of a legitimate reply are long, down to the entries of an XREAD in a commit. Deeper ones
+    // get a lower limit, because freeing an array takes time for each announced element even if none arrived.
     const auto limit = depth < 5 ? max_elements : max_elements / 16;
     const bool is_allowed = depth < max_depth && static_cast<std::size_t>(elements) <= limit;
     return is_allowed ? default_reply_functions().createArray(task, elements) : nullptr;
 }
 
-/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array that is too long or too deep.
+/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array that is too long or too
+/// deep.
 [[nodiscard]] inline redisReplyObjectFunctions* limited_reply_functions() {
     static auto limited = [] {
         auto functions = default_reply_functions();

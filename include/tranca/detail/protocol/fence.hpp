@@ -20,7 +20,8 @@ namespace detail {
 /// without a round trip.
 inline constexpr std::uint64_t fences_per_grant = 64;
 
-/// The encoding has room for this many grants per millisecond. The scripts of fenced_lock and mutex_fence.lua rely on it.
+/// The encoding has room for this many grants per millisecond. The scripts of fenced_lock and mutex_fence.lua rely on
+/// it.
 inline constexpr std::uint64_t grants_per_millisecond = 64;
 
 inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time in milliseconds.

@@ -95,8 +95,8 @@ private:
 
 /// Defines the Lua function that runs the commands from ARGV[at] on. It stops at the first error, which becomes the
 /// last of the replies, and also returns whether all commands have succeeded. If a replica rejects the first command,
-/// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number before
-/// that code. src/managed/lua/mutex_transaction.lua has the same loop.
+/// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number
+/// before that code. src/managed/lua/mutex_transaction.lua has the same loop.
 inline constexpr std::string_view run_commands_function = R"lua(
 local function run_commands(at)
   local replies = {}

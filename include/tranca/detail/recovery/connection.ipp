@@ -27,8 +27,8 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return words;
 }
 
-/// Adds the names of the commands to the message of an error, but not their arguments, which may be secret. They come last,
-/// because applications test how the reply of Redis begins.
+/// Adds the names of the commands to the message of an error, but not their arguments, which may be secret. They come
+/// last, because applications test how the reply of Redis begins.
 [[nodiscard]] inline error with_names_of(const std::vector<command_words>& commands, const error& cause) {
     std::string names;
     for (const auto& each : commands)

@@ -18,8 +18,8 @@ struct recovery_state {
     std::atomic<bool> has_timed_out{false};
 };
 
-/// The layer between one operation and its session, which carries out what recovery_policy decides after a failure. Once
-/// Redis has answered a lock operation, it also repeats the releases that earlier failures have left unconfirmed.
+/// The layer between one operation and its session, which carries out what recovery_policy decides after a failure.
+/// Once Redis has answered a lock operation, it also repeats the releases that earlier failures have left unconfirmed.
 class recovery {
 public:
     recovery(session& redis, recovery_state& shared, operation kind) noexcept

@@ -14,7 +14,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The releases that Redis has not confirmed. Times are those of os::time_with_suspensions(). This class is thread-safe.
+/// The releases that Redis has not confirmed. Times are those of os::time_with_suspensions(). This class is
+/// thread-safe.
 class unconfirmed_releases {
 public:
     struct entry {

@@ -49,8 +49,9 @@ inline void check_pong(const reply& pong) {
     if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
 }
 
-/// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A full
-/// server accepts a connection before it rejects it, which would fail a request that another context could have served.
+/// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A
+/// full server accepts a connection before it rejects it, which would fail a request that another context could have
+/// served.
 inline void handshake(redisContext& context, const connection_options& options, bool must_test) {
     const auto database = std::to_string(options.database);
     std::vector<command_words> commands;
@@ -92,7 +93,8 @@ template <class Connect>
     return context;
 }
 
-/// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among them.
+/// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among
+/// them.
 [[nodiscard]] inline std::vector<os::numeric_address> resolve(const connection_options& options,
                                                               const os::numeric_address& preferred) {
     const auto answer = os::look_up(options.host, options.port);

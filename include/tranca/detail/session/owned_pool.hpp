@@ -18,8 +18,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The session of a connection that owns its contexts. They are opened on demand, one at a time, and the most recent one
-/// is reused.
+/// The session of a connection that owns its contexts. They are opened on demand, one at a time, and the most recent
+/// one is reused.
 ///
 /// The contexts of one *generation* all have the same address. When one of them fails, the others are probably stale
 /// too, so the pool closes them and starts a new generation.

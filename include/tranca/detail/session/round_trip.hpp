@@ -68,8 +68,8 @@ inline void check(const redisContext& context, int status) {
     throw error(reason, context.errstr, effect::in_doubt);
 }
 
-/// Converts an error reply, and explains those that come from a Cluster or a sentinel. `outcome` is what the caller knows beyond the
-/// reply, for example that other commands have run.
+/// Converts an error reply, and explains those that come from a Cluster or a sentinel. `outcome` is what the caller
+/// knows beyond the reply, for example that other commands have run.
 [[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
     const auto failure = error_from_reply(error_reply);
     if (remedy_for(failure.reason()) == remedy::redirect)
@@ -178,8 +178,8 @@ inline void send_without_waiting(redisContext& context, const arguments& command
     ::redisBufferWrite(&context, nullptr);
 }
 
-/// Waits for `count` replies. If they time out, `undo` follows the commands on the same socket, so that a stalled server
-/// runs it right after them. Another connection might not even get past AUTH.
+/// Waits for `count` replies. If they time out, `undo` follows the commands on the same socket, so that a stalled
+/// server runs it right after them. Another connection might not even get past AUTH.
 [[nodiscard]] inline std::vector<reply> receive_all(redisContext& context, std::size_t count,
                                                     clock::time_point deadline, const undo_command& undo) {
     std::vector<reply> replies;
@@ -196,8 +196,8 @@ inline void send_without_waiting(redisContext& context, const arguments& command
     return replies;
 }
 
-/// Returns one reply per command, including error replies. If it throws after it has begun to write, the context is left
-/// in its error state.
+/// Returns one reply per command, including error replies. If it throws after it has begun to write, the context is
+/// left in its error state.
 [[nodiscard]] inline std::vector<reply> round_trip(redisContext& context, const std::vector<command_words>& commands,
                                                    milliseconds timeout, const undo_command& undo = {},
                                                    write_path path = write_path::hiredis) {

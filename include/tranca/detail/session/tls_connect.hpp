@@ -2,8 +2,8 @@
 
 // Starts TLS on a connected context.
 //
-// This does the work of redisInitiateSSLWithContext(), which does not check the server's name, fails if a signal arrives,
-// and has no deadline.
+// This does the work of redisInitiateSSLWithContext(), which does not check the server's name, fails if a signal
+// arrives, and has no deadline.
 
 #include <functional>
 #include <memory>
@@ -43,8 +43,8 @@ inline void throw_if_rejected(const SSL& session, const std::string& server) {
     if (ERR_GET_LIB(::ERR_peek_last_error()) == ERR_LIB_SSL) openssl::fail(server, openssl::handshake_error(session));
 }
 
-/// Performs the handshake, and returns the session, which then belongs to the context. That stays non-blocking, because a
-/// blocking OpenSSL would ignore the deadline of a request, and a signal would fail a write.
+/// Performs the handshake, and returns the session, which then belongs to the context. That stays non-blocking, because
+/// a blocking OpenSSL would ignore the deadline of a request, and a signal would fail a write.
 inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, milliseconds timeout,
                       const std::string& server) {
     SSL& session = *owned;
@@ -81,7 +81,8 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
         try {
             log_in();
         } catch (const error&) {
-            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write has failed.
+            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write has
+            // failed.
             char byte = 0;
             ::SSL_peek(&session, &byte, 1);
             throw_if_rejected(session, server);

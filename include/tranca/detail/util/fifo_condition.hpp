@@ -11,8 +11,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A condition on which threads wait in the order of their arrival. With a plain condition variable, a busy thread could
-/// keep a context or a lock to itself. The caller's mutex guards it.
+/// A condition on which threads wait in the order of their arrival. With a plain condition variable, a busy thread
+/// could keep a context or a lock to itself. The caller's mutex guards it.
 class fifo_condition {
 public:
     /// Waits until this caller is the first in line and `is_ready` returns true. Returns false after the timeout.

@@ -78,7 +78,8 @@ public:
         self.pause = pause;
     }
 
-    /// Ends the pause and returns nothing if the thread has to make its attempt now. Otherwise, returns when to ask again.
+    /// Ends the pause and returns nothing if the thread has to make its attempt now. Otherwise, returns when to ask
+    /// again.
     [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
         if (now < end_of_pause(self)) return end_of_pause(self);
         const bool was_woken = std::exchange(self.is_woken, false);
@@ -196,8 +197,8 @@ private:
         self.line = line;
         promote(*line, now);
         if (existing) return;
-        // Two threads that alternate get a new queue for each turn, so their streak would never grow. Counting it from the
-        // last multiple of longest_streak gives them a gap equally often.
+        // Two threads that alternate get a new queue for each turn, so their streak would never grow. Counting it from
+        // the last multiple of longest_streak gives them a gap equally often.
         const auto streak_start = now - now.time_since_epoch() % longest_streak;
         for (const auto& key : self.terms.keys) {
             const auto [entry, is_new] = keys_.try_emplace(key, contended_key{{line}, streak_start});

@@ -6,8 +6,8 @@
 // Waiting here must not cost a waiter its chance, which takes three rules:
 // - Short waits have their own, larger allowance. Their tickets end before they need many refreshes.
 // - Each weight is sure of a share of the allowance, because the server skips a waiter that is heavier than the limit.
-// - When a ticket has come too late, the next one goes to the waiter with the most time left. Under overload, FIFO order
-//   would give every ticket to a waiter that is about to time out.
+// - When a ticket has come too late, the next one goes to the waiter with the most time left. Under overload, FIFO
+//   order would give every ticket to a waiter that is about to time out.
 //
 //     ticket_limiter::place place{limiter, key, weight, requester, deadline};
 //     if (co_await place.wait_for_admission()) run_the_driver();
