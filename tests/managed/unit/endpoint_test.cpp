@@ -178,7 +178,7 @@ TEST(EndpointValidation, ErrorDescribesTheProblem) {
         std::vector<std::string> urls;
     };
     const std::vector<invalid_case> all{
-        {"redis://, rediss://, unix://",
+        {"redis://, rediss://, valkey://",
          {"", "redis", "rediss:secret@h:6379", "h:6379/5", "http://h", "redis:/h", "redis:h", "REDIS://h", "://h",
           "//h", " redis://h", "redis+socket:///a", "unix:/a"}},
         {"host",
