@@ -28,4 +28,5 @@
 #include <tranca/detail/system/process_identity.ipp>
 #include <tranca/detail/util/durations.ipp>
 #include <tranca/detail/util/error.ipp>
+#include <tranca/detail/waiting/local_queues.ipp>
 #include <tranca/detail/waiting/wait_policy.ipp>

@@ -22,14 +22,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// What a thread waits for. Threads with equal terms share a queue, because any of them can poll for the others.
-struct wait_terms {
-    const std::vector<std::string>& keys;
-    std::int64_t limit;  ///< The number of holders, which is 1 for a lock.
-    poll_schedule polling;
-    int max_requests;  ///< The number of requests that the connection can make at once.
-};
-
 class queue_policy {
     struct queue;
 

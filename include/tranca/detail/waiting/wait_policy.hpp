@@ -3,7 +3,10 @@
 // Decides how a wait for a busy lock goes on. Nothing here performs I/O or reads a clock.
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include <tranca/detail/util/backoff.hpp>
 #include <tranca/detail/util/durations.hpp>
@@ -43,6 +46,14 @@ public:
 private:
     milliseconds shortest_;
     milliseconds longest_;
+};
+
+/// What a thread waits for. Threads with equal terms share a queue, because any of them can poll for the others.
+struct wait_terms {
+    const std::vector<std::string>& keys;
+    std::int64_t limit;  ///< The number of holders, which is 1 for a lock.
+    poll_schedule polling;
+    int max_requests;  ///< The number of requests that the connection can make at once.
 };
 
 /// The course of a wait, which survives an outage once an attempt has found the lock busy.

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <tranca/detail/waiting/local_queues.hpp>
+
+#include <condition_variable>
+
+#include <tranca/detail/waiting/queue_policy.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE local_queues::local_queues() : policy_(std::make_unique<queue_policy>()) {}
+TRANCA_INLINE local_queues::~local_queues() = default;
+
+TRANCA_INLINE void local_queues::on_release_sent(const std::vector<std::string>& keys) noexcept {
+    const std::lock_guard lock{mutex_};
+    policy_->on_release_sent(keys, clock::now());
+}
+
+TRANCA_INLINE void local_queues::on_release_answered(const std::vector<std::string>& keys) noexcept {
+    const std::lock_guard lock{mutex_};
+    policy_->on_release_answered(keys, clock::now());
+}
+
+struct local_waiter::sleeper final : queue_policy::waiter {
+    using waiter::waiter;
+    void notify() noexcept override { changed.notify_one(); }
+
+    std::condition_variable changed;
+};
+
+TRANCA_INLINE local_waiter::local_waiter(local_queues& all, const wait_terms& wanted)
+    : mutex_(all.mutex_), policy_(*all.policy_), self_(std::make_unique<sleeper>(wanted)) {}
+
+TRANCA_INLINE local_waiter::~local_waiter() {
+    if (!self_->line) return;
+    const std::lock_guard lock{mutex_};
+    policy_.leave(*self_, has_acquired_, clock::now());
+}
+
+TRANCA_INLINE bool local_waiter::join_if_busy() {
+    const std::lock_guard lock{mutex_};
+    return policy_.join_if_busy(*self_, clock::now());
+}
+
+TRANCA_INLINE void local_waiter::on_busy() {
+    const std::lock_guard lock{mutex_};
+    policy_.on_busy(*self_, clock::now());
+}
+
+TRANCA_INLINE void local_waiter::on_failure() noexcept {
+    const std::lock_guard lock{mutex_};
+    policy_.on_failure(*self_);
+}
+
+TRANCA_INLINE clock::duration local_waiter::time_polling() const {
+    const std::lock_guard lock{mutex_};
+    return self_->polls_since ? clock::now() - *self_->polls_since : clock::duration::zero();
+}
+
+TRANCA_INLINE void local_waiter::begin_pause(clock::duration duration) noexcept {
+    queue_policy::begin_pause(*self_, duration, clock::now());  // Touches nothing that other threads use.
+}
+
+TRANCA_INLINE bool local_waiter::wait_until_due(clock::time_point deadline) {
+    std::unique_lock lock{mutex_};
+    for (auto now = clock::now(); now < deadline; now = clock::now()) {
+        const auto next_check = policy_.try_end_pause(*self_, now);
+        if (!next_check) return true;
+        self_->changed.wait_until(lock, (std::min)(*next_check, deadline));
+    }
+    return false;
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
