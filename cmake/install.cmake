@@ -85,7 +85,7 @@ foreach(file IN LISTS tranca_pkg_config_files)
   install(FILES "${PROJECT_BINARY_DIR}/package/${file}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
 endforeach()
 
-# `cmake/build package --target package` builds a Debian package with the library, the headers and the CLI.
+# `cmake/scripts/build package --target package` builds a Debian package with the library, the headers and the CLI.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The authors of tranca")
 set(CPACK_DEBIAN_PACKAGE_NAME libtranca-dev)

@@ -45,4 +45,4 @@ jobs:
       - name: Run the scenarios
         run: tests/run
       - name: Build the examples and the benchmarks
-        run: cmake/build release
+        run: cmake/scripts/build release

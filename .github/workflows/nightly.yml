@@ -27,7 +27,7 @@ jobs:
           init-shell: none
       - name: Install redis-plus-plus, which Debian does not package
         run: |
-          cmake/bootstrap tests
+          cmake/scripts/bootstrap tests
           git clone --depth 1 --branch 1.3.15 https://github.com/sewenew/redis-plus-plus build/redis-plus-plus
           cd build/redis-plus-plus
           cmake -B build -G Ninja -D REDIS_PLUS_PLUS_BUILD_TEST=OFF -D REDIS_PLUS_PLUS_BUILD_SHARED=OFF

@@ -1,3 +1,0 @@
-#!/bin/sh
-# Stands in for the system's program while cmake/bootstrap installs packages, so that they start no services.
-exit 0
