@@ -15,10 +15,7 @@ if(NOT benchmark_FOUND OR NOT TARGET fmt::fmt)
   return()
 endif()
 
-# Only the release build is used for measurements, so the others skip optimization to compile faster.
-if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-O0 -g1)
-endif()
+add_compile_options(${TRANCA_PROGRAM_FLAGS})
 
 add_library(
   tranca_bench_support STATIC

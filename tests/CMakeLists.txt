@@ -136,11 +136,6 @@ function(tranca_add_test_directories)
   set_property(DIRECTORY PROPERTY LABELS ${own_labels})
 endfunction()
 
-# Optimizing the CLI's option parser would take a tenth of the build time.
-if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
-  target_compile_options(tranca_tool PRIVATE -O0)
-endif()
-
 add_subdirectory(support)
 tranca_add_test_directories(core)
 if(TRANCA_EXTENDED_TESTS)

@@ -15,6 +15,7 @@ add_executable(
   text.cpp)
 set_target_properties(tranca_tool PROPERTIES OUTPUT_NAME tranca)
 target_link_libraries(tranca_tool PRIVATE tranca::managed fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_compile_options(tranca_tool PRIVATE ${TRANCA_PROGRAM_FLAGS})
 tranca_warnings(tranca_tool)
 tranca_sanitize(tranca_tool)
 
