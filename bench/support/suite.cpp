@@ -120,9 +120,8 @@ void measure_peer(peer& subject, const std::string& workload_name, benchmark::St
     state.SkipWithError(subject.failure_in(workload_name)->c_str());
 }
 
-benchmark::internal::Benchmark* add_workload(
-    const std::string& name, const workload& spec,
-    const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
+registration add_workload(const std::string& name, const workload& spec,
+                          const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
     auto* registered = add_function(name, [=](benchmark::State& state, const std::string& prefix) {
         measure_trial(state, {spec, servers_of(spec.servers), prefix});
     });
@@ -159,8 +158,8 @@ bool add_with_peers(const std::string& name, const workload& spec, const std::ve
     return true;
 }
 
-benchmark::internal::Benchmark* add_function(const std::string& name,
-                                             std::function<void(benchmark::State&, const std::string& prefix)> run) {
+registration add_function(const std::string& name,
+                          std::function<void(benchmark::State&, const std::string& prefix)> run) {
     const auto run_once = [name, run](benchmark::State& state) {
         static int runs = 0;
         if (interrupted()) throw std::runtime_error("interrupted");

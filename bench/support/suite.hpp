@@ -11,6 +11,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <benchmark/benchmark.h>
@@ -27,9 +28,12 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
 /// Calls add(), and also registers NAME/PEER for each peer. The workload must use a mutex on a single server.
 bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
+/// A pointer to Google Benchmark's class Benchmark, whose namespace depends on the version.
+using registration = decltype(benchmark::RegisterBenchmark("", std::declval<void (*)(benchmark::State&)>()));
+
 /// Registers a benchmark with its own measurement loop. Each run receives a unique prefix for its keys.
-benchmark::internal::Benchmark* add_function(const std::string& name,
-                                             std::function<void(benchmark::State&, const std::string& prefix)> run);
+registration add_function(const std::string& name,
+                          std::function<void(benchmark::State&, const std::string& prefix)> run);
 
 /// Returns the names of all registered workloads, without the /LIBRARY suffix.
 [[nodiscard]] const std::set<std::string>& workloads();
