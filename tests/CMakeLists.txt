@@ -137,14 +137,14 @@ function(tranca_add_test_directories)
 endfunction()
 
 add_subdirectory(support)
-tranca_add_test_directories(core)
+tranca_add_test_directories(core checks)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
   tranca_add_test_directories(redis_plus_plus)
 endif()
 
 if(TRANCA_BUILD_MANAGED)
-  tranca_add_test_directories(checks managed)
+  tranca_add_test_directories(managed)
 endif()
 
 # These directories test the core and the managed locks together.

@@ -1,4 +1,4 @@
-// rediss://. Most of these tests need hiredis_ssl, which `tests/run --preset hiredis1 --core` provides on any machine.
+// rediss://. Most of these tests need hiredis_ssl, which `tests/run --preset hiredis1` provides on any machine.
 #include "core/core_fixture.hpp"
 #include "support/signals.hpp"
 
