@@ -100,15 +100,37 @@ function(tranca_run_in_shards name target)
   endforeach()
 endfunction()
 
+# Runs each of the sources that end in _test.cpp as a CTest test, such as core.contract.outage_test.
+function(tranca_run_by_file target)
+  foreach(source IN LISTS ARGN)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY "${PROJECT_SOURCE_DIR}/tests")
+    if(source MATCHES "^(.*_test)[.]cpp$")
+      string(REPLACE / . name "${CMAKE_MATCH_1}")
+      set(environment ${TRANCA_TEST_ENVIRONMENT} "TRANCA_TEST_FILE=${source}"
+                      "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}.xml")
+      tranca_add_check(${name} ${virtual_time_launcher} ${CMAKE_CROSSCOMPILING_EMULATOR} "$<TARGET_FILE:${target}>")
+      set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}")
+    endif()
+  endforeach()
+  if(virtual_time_launcher)
+    add_dependencies(${target} virtual_time)
+  endif()
+endfunction()
+
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
 #
+#   tranca_add_tests(NAME pattern... [CORE 17|20 [HEADER_ONLY]] BY_FILE)
 #   tranca_add_tests(NAME pattern... [CORE 17|20 [HEADER_ONLY]] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY;REAL_TIME" "CORE;SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY;REAL_TIME;BY_FILE" "CORE;SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
-  tranca_test_code(${name} ${ARGN}) # Each of these two ignores the arguments that it does not know.
-  tranca_run_in_shards(${name} ${name} ${ARGN})
+  tranca_test_code(${name} ${ARGN}) # These functions ignore the arguments that they do not know.
+  if(arg_BY_FILE)
+    tranca_run_by_file(${name} ${sources})
+  else()
+    tranca_run_in_shards(${name} ${name} ${ARGN})
+  endif()
 endfunction()
 
 # Adds any command as a test. Exit status 77 means that a tool is missing. The timeout serves only to end a hang.

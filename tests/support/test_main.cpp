@@ -2,7 +2,10 @@
 // alone, so that the library is tested with the defaults that an application has.
 #include <gmock/gmock.h>
 
+#include <cstdlib>
 #include <iostream>
+#include <string>
+#include <string_view>
 
 #include "support/seed.hpp"
 
@@ -13,8 +16,25 @@ extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  
 // that flag in an uninstrumented libcrypto, so it reports a race when another handshake compares the identifier.
 extern "C" const char* __tsan_default_suppressions() { return "race:^ASN1_STRING_cmp$"; }  // NOLINT: a sanitizer hook
 
+// Narrows the filter to the tests that one source file defines.
+static void select_tests_in(std::string_view file) {
+    auto& filter = ::testing::GTEST_FLAG(filter);
+    if (filter.find('-') == std::string::npos) filter += '-';
+    const auto& program = *::testing::UnitTest::GetInstance();
+    for (int suite_index = 0; suite_index < program.total_test_suite_count(); ++suite_index) {
+        const auto& suite = *program.GetTestSuite(suite_index);
+        for (int index = 0; index < suite.total_test_count(); ++index) {
+            const auto& test = *suite.GetTestInfo(index);
+            const std::string_view source = test.file();
+            if (!source.ends_with("_test.cpp")) GTEST_LOG_(FATAL) << "CTest would never run the tests in " << source;
+            if (!source.ends_with(file)) filter += std::string{":"} + suite.name() + "." + test.name();
+        }
+    }
+}
+
 int main(int argc, char** argv) {
     ::testing::InitGoogleMock(&argc, argv);
+    if (const char* const file = std::getenv("TRANCA_TEST_FILE")) select_tests_in(file);
     if (!::testing::GTEST_FLAG(list_tests))
         std::cout << "seed " << tranca::testing::seed() << " (set TRANCA_TEST_SEED to reproduce)" << std::endl;
     return RUN_ALL_TESTS();
