@@ -1,5 +1,9 @@
 // Tests what the library knows about the application's commands.
+#include <gmock/gmock.h>
+
 #include <tranca/detail/protocol/commands.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -2,10 +2,14 @@
 // This header must be valid C++17.
 #pragma once
 
+#include <gmock/gmock.h>
+
 #include <tranca/adapters/context.hpp>
 #include <tranca/adapters/function.hpp>
 #include <tranca/adapters/pool.hpp>
 #include <tranca/tranca.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 

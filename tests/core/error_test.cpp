@@ -1,6 +1,10 @@
 // Tests the exception type, its codes, and the mapping from Redis error replies to codes.
+#include <gmock/gmock.h>
+
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/release_result.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {

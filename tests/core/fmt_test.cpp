@@ -1,5 +1,9 @@
 // Tests the optional formatters for fmt.
+#include <gmock/gmock.h>
+
 #include <tranca/fmt.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,5 +1,9 @@
 // The decisions of the local queues, without threads, a clock or a server. contract/waiting_test.cpp has the rest.
+#include <gmock/gmock.h>
+
 #include <tranca/detail/waiting/queue_policy.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,5 +1,9 @@
 // The decisions of the recovery layer, without a server.
+#include <gmock/gmock.h>
+
 #include <tranca/tranca.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {

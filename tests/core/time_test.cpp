@@ -1,6 +1,10 @@
 // Tests the rounding and validation of durations, and the calculation of deadlines.
 
+#include <gmock/gmock.h>
+
 #include <tranca/detail/util/durations.hpp>
+
+#include "support/common.hpp"
 
 namespace tranca::testing {
 namespace {
