@@ -27,5 +27,5 @@ add_executable(core_consumer ../core_only/main.cpp)
 set_target_properties(core_consumer PROPERTIES CXX_STANDARD 17)
 target_link_libraries(core_consumer PRIVATE tranca::tranca)
 
-add_executable(consumer EXCLUDE_FROM_ALL ../find_package/main.cpp ../find_package/sloppy.cpp)
+add_executable(consumer EXCLUDE_FROM_ALL ../managed/find_package/main.cpp ../managed/find_package/sloppy.cpp)
 target_link_libraries(consumer PRIVATE tranca::managed)

@@ -16,5 +16,5 @@ target_compile_definitions(fmt INTERFACE FMT_HEADER_ONLY) # Linking fails unless
 add_compile_options(-Werror=padded)
 add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 
-add_executable(consumer ../find_package/main.cpp)
+add_executable(consumer ../managed/find_package/main.cpp)
 target_link_libraries(consumer PRIVATE tranca::managed hiredis::hiredis)

@@ -14,7 +14,7 @@ target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_
 tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
-add_library(tranca_faults_client STATIC gray_failure.cpp worker.cpp workload.cpp)
+add_library(tranca_faults_client STATIC managed/gray_failure.cpp worker.cpp workload.cpp)
 target_link_libraries(tranca_faults_client PUBLIC tranca::managed tranca_faults_checker)
 
 # The client process, and the runner that starts servers and clients and injects the faults.
@@ -44,6 +44,6 @@ tranca_add_tests(orphans_test orphans_test.cpp SHARDS 2)
 
 # The availability scenarios interpose getaddrinfo(), which ThreadSanitizer also intercepts.
 if(NOT TRANCA_SANITIZE STREQUAL "thread")
-  tranca_add_tests(availability_test availability.cpp availability_test.cpp SHARDS 2)
+  tranca_add_tests(availability_test managed/availability.cpp managed/availability_test.cpp SHARDS 2)
   target_link_libraries(availability_test PRIVATE ${CMAKE_DL_LIBS})
 endif()

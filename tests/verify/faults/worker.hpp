@@ -5,10 +5,10 @@
 #include <random>
 #include <stop_token>
 
-#include "verify/faults/any_guard.hpp"
 #include "verify/faults/fenced_register.hpp"
-#include "verify/faults/gray_failure.hpp"
+#include "verify/faults/held_lock.hpp"
 #include "verify/faults/history.hpp"
+#include "verify/faults/managed/gray_failure.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {

@@ -1,5 +1,5 @@
 # The interleaving search is CPU-bound, so few other tests should run in parallel with it.
-tranca_add_tests(interleave_test *.cpp SHARDS 4 REAL_TIME PROPERTIES PROCESSORS 4)
+tranca_add_tests(interleave_test *.cpp managed/*.cpp SHARDS 4 REAL_TIME PROPERTIES PROCESSORS 4)
 target_link_libraries(interleave_test PRIVATE ${CMAKE_DL_LIBS})
 
 # Loaded into redis-server, so it must be built without sanitizers.

@@ -1,4 +1,4 @@
-#include "verify/faults/availability.hpp"
+#include "verify/faults/managed/availability.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "verify/faults/gray_failure.hpp"
+#include "verify/faults/managed/gray_failure.hpp"
 
 #include <csignal>
 #include <poll.h>

@@ -1,5 +1,5 @@
 // Runs the availability checker during faults in DNS, sentinels and other shards. See tests/verify/README.md.
-#include "verify/faults/availability.hpp"
+#include "verify/faults/managed/availability.hpp"
 
 #include <dlfcn.h>
 #include <netdb.h>
