@@ -169,8 +169,8 @@ if(TRANCA_BUILD_MANAGED)
   tranca_add_test_directories(managed)
 endif()
 
-# These directories test the core and the managed locks together.
-if(TRANCA_BUILD_MANAGED AND TRANCA_EXTENDED_TESTS)
+# These directories test the core, and also the managed locks if they are built.
+if(TRANCA_EXTENDED_TESTS)
   tranca_add_test_directories(docs portability verify)
   if(TRANCA_BUILD_EXAMPLES)
     tranca_add_test_directories(examples)

@@ -1,8 +1,11 @@
 # Fault-injection tests: client processes record a history under faults, and checkers search it for violations.
 find_package(CLI11 QUIET)
 find_package(nlohmann_json QUIET)
-if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
-  tranca_add_skipped(fault_injection "CLI11 or nlohmann-json")
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
+if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND OR NOT TARGET fmt::fmt)
+  tranca_add_skipped(fault_injection "CLI11, nlohmann-json or fmt")
   return()
 endif()
 
@@ -11,11 +14,11 @@ add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_registe
 target_compile_features(tranca_faults_checker PUBLIC cxx_std_20)
 target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_json::nlohmann_json)
 
-tranca_add_tests(faults_checker_test checker_test.cpp)
+tranca_add_tests(faults_checker_test checker_test.cpp CORE 20)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
-add_library(tranca_faults_client STATIC managed/gray_failure.cpp worker.cpp workload.cpp)
-target_link_libraries(tranca_faults_client PUBLIC tranca::managed tranca_faults_checker)
+add_library(tranca_faults_client STATIC worker.cpp workload.cpp)
+target_link_libraries(tranca_faults_client PUBLIC tranca::tranca tranca_faults_checker)
 
 # The client process, and the runner that starts servers and clients and injects the faults.
 add_executable(tranca_faults_worker worker_main.cpp)
@@ -38,12 +41,10 @@ endforeach()
 tranca_add_check(fault_injection tranca_faults --keep "${PROJECT_BINARY_DIR}/fault-histories")
 set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
 
-tranca_add_tests(marketplace_test marketplace_test.cpp)
+tranca_add_tests(marketplace_test marketplace_test.cpp CORE 20)
 tranca_add_tests(transfers_test transfers_test.cpp CORE 20)
-tranca_add_tests(orphans_test orphans_test.cpp SHARDS 2)
+tranca_add_tests(orphans_test orphans_test.cpp CORE 20 SHARDS 2)
 
-# The availability scenarios interpose getaddrinfo(), which ThreadSanitizer also intercepts.
-if(NOT TRANCA_SANITIZE STREQUAL "thread")
-  tranca_add_tests(availability_test managed/availability.cpp managed/availability_test.cpp SHARDS 2)
-  target_link_libraries(availability_test PRIVATE ${CMAKE_DL_LIBS})
+if(TRANCA_BUILD_MANAGED)
+  include(managed/targets.cmake)
 endif()

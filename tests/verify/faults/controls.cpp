@@ -18,24 +18,22 @@ struct scripted_client {
     }
 
     any_guard acquire() { return acquire({.ttl = settings.ttl}); }
-    any_guard acquire(const lease_options& lease, const replicas& wanted = {}) {
-        auto held = steps.acquire(load.exclusive_turn(lease, wanted), settings.wait);
-        if (held.empty())
-            throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
+    any_guard acquire(const lease_terms& lease) {
+        auto held = steps.acquire(load->exclusive_turn(lease), settings.wait);
+        if (!held) throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
         return held;
     }
 
     void try_acquire_and_release() {
-        if (auto held = steps.acquire(load.exclusive_turn({.ttl = settings.ttl}), 0ms)) steps.release(held);
+        if (auto held = steps.acquire(load->exclusive_turn({.ttl = settings.ttl}), 0ms)) steps.release(held);
     }
 
     std::int64_t read() { return steps.access(false, 0).value_or(0); }
     void write(std::int64_t value) { steps.access(true, value); }
 
     workload_settings settings;
-    workload load{settings};
-    stallable_thread thread;
-    worker steps{settings, load, settings.client, thread, {}};
+    std::unique_ptr<workload> load = make_workload(settings);
+    worker steps{settings, *load, settings.client, {}};
 };
 
 }  // namespace
@@ -63,7 +61,8 @@ void lose_held_lock(test_environment& env, const std::string& fault) {
 
 void isolate_holder(test_environment& env, bool replicates_renewals) {
     scripted_client first{env, 0};
-    auto isolated = first.acquire({.ttl = 3s, .renew_every = 200ms}, {.count = 1, .renewals = replicates_renewals});
+    auto isolated =
+        first.acquire({.ttl = 3s, .renew_every = 200ms, .replicas = 1, .replicates_renewals = replicates_renewals});
     std::this_thread::sleep_for(500ms);  // some renewals reach the replica
     env.inject("isolate_master");
 

@@ -1,28 +1,40 @@
-// A core or managed guard, so that one worker can exercise both.
+// A guard of any library, so that one worker can exercise both the core and the managed locks.
 #pragma once
 
-#include <tranca/guard.hpp>
-#include <tranca/managed/guard.hpp>
+#include <cstdint>
+#include <memory>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include <tranca/release_result.hpp>
+#include <tranca/time.hpp>
 
 namespace tranca::faults_test {
 
-struct any_guard {
-    [[nodiscard]] bool is_core() const { return !core_guard.empty(); }
-    [[nodiscard]] bool empty() const { return managed_guard.empty() && core_guard.empty(); }
-    [[nodiscard]] explicit operator bool() const { return managed_guard || core_guard; }
-    [[nodiscard]] clock::time_point safe_until() const {
-        return is_core() ? core_guard.safe_until() : managed_guard.safe_until();
-    }
-    [[nodiscard]] std::uint64_t fence(const std::string& name) const {
-        return (is_core() ? core_guard.fence() : managed_guard.fence(name)).value_or(0);
-    }
-    bool extend() { return is_core() ? core_guard.extend() : managed_guard.extend(); }
-    release_result release() { return is_core() ? core_guard.release() : managed_guard.release(); }
-    void abandon() { return is_core() ? core_guard.abandon() : managed_guard.abandon(); }
+enum class mode_change { changed, refused, lost };
 
-    // At least one of these is empty.
-    managed::guard managed_guard{};
-    tranca::guard core_guard{};
+class held_lock {
+public:
+    virtual ~held_lock() = default;
+
+    [[nodiscard]] virtual bool is_valid() const = 0;
+    [[nodiscard]] virtual clock::time_point safe_until() const = 0;
+    [[nodiscard]] virtual std::uint64_t fence(const std::string& name) const = 0;  // 0 if there is none
+    virtual bool extend() = 0;
+    virtual release_result release() = 0;
+    virtual void abandon() = 0;
+
+    // The core has none of these.
+    [[nodiscard]] virtual std::vector<std::int64_t> permit_numbers() const { return {}; }
+    [[nodiscard]] virtual std::stop_token lost() const { return {}; }
+    virtual void release_after(milliseconds /*time*/) { throw std::logic_error{"the lock has no release_after()"}; }
+    virtual mode_change upgrade(milliseconds /*wait*/, std::stop_token /*stop*/) { return mode_change::refused; }
+    virtual mode_change downgrade() { return mode_change::refused; }
 };
+
+/// Null if the lock was busy.
+using any_guard = std::unique_ptr<held_lock>;
 
 }  // namespace tranca::faults_test

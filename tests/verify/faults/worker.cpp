@@ -2,9 +2,12 @@
 
 #include <unistd.h>
 
-#include <future>
+#include <algorithm>
 #include <limits>
 #include <thread>
+#include <utility>
+
+#include <tranca/error.hpp>
 
 #include "support/deadline.hpp"
 
@@ -14,12 +17,10 @@ using namespace std::chrono_literals;
 using std::chrono::microseconds;
 using std::this_thread::sleep_for;
 
-worker::worker(const workload_settings& settings, const workload& load, std::int64_t thread, stallable_thread& self,
-               std::stop_token stop)
+worker::worker(const workload_settings& settings, const workload& load, std::int64_t thread, std::stop_token stop)
     : settings_{settings},
       load_{load},
       thread_{thread},
-      self_{self},
       stop_{std::move(stop)},
       log_{settings.file},
       resource_{settings.resource},
@@ -27,11 +28,11 @@ worker::worker(const workload_settings& settings, const workload& load, std::int
       prefix_{std::to_string(::getpid()) + "." + std::to_string(thread) + "."} {}
 
 void worker::run() {
-    self_.attach();
+    load_.attach_this_thread(thread_);
     while (!should_exit) {
         auto next = load_.next(random_, thread_);
         is_async_ = is_steady() && settings_.uses_async && below(3) == 0;
-        if (auto held = acquire(std::move(next), next_wait()); !held.empty()) {
+        if (auto held = acquire(std::move(next), next_wait())) {
             work(held);
             leave(held);
         }
@@ -74,9 +75,9 @@ any_guard worker::acquire(turn next, milliseconds wait) {
     write({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()});
     requested_ = now();
     try {
-        auto held = is_async_ ? acquire_async(wait) : acquire_blocking(wait);
+        auto held = turn_->acquire(wait, is_async_, stop_);
         if (has_bug(injected_bug::returns_late)) sleep_for(1'500ms);
-        if (held.empty()) write({.operation = op::acquire, .phase = phase::failed, .why = "busy"});
+        if (!held) write({.operation = op::acquire, .phase = phase::failed, .why = "busy"});
         else write_grant(held);
         return held;
     } catch (const error& failure) {
@@ -86,33 +87,10 @@ any_guard worker::acquire(turn next, milliseconds wait) {
     }
 }
 
-any_guard worker::acquire_blocking(milliseconds wait) {
-    const stallable_thread::waiting scope{self_};
-    if (const auto* const lock = std::get_if<first_lock>(&turn_->from))
-        return {.core_guard = (*lock)->try_acquire_for(wait)};
-    return {.managed_guard = std::get<acquirable>(turn_->from).try_acquire_for(wait, stop_)};
-}
-
-any_guard worker::acquire_async(milliseconds wait) {
-    const auto result = std::make_shared<std::promise<guard>>();
-    const auto complete = [result](const std::exception_ptr& failure, async::guard held) {
-        if (failure) result->set_exception(failure);
-        else result->set_value(std::move(held).to_blocking());
-    };
-    async::acquire(std::get<acquirable>(turn_->from), wait, run_inline, complete, stop_);
-    return {.managed_guard = result->get_future().get()};
-}
-
-release_result worker::release_async(guard& held) {
-    const auto result = std::make_shared<std::promise<release_result>>();
-    async::guard{std::move(held)}.release(run_inline, [result](release_result outcome) { result->set_value(outcome); });
-    return result->get_future().get();
-}
-
 void worker::write_grant(const any_guard& held) {
-    fence_ = held.fence(turn_->names.front());
+    fence_ = held->fence(turn_->names.front());
     if (has_bug(injected_bug::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
-    permits_.assign(held.managed_guard.permit_numbers().begin(), held.managed_guard.permit_numbers().end());
+    permits_ = held->permit_numbers();
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
     record grant{.operation = op::acquire,
@@ -122,13 +100,13 @@ void worker::write_grant(const any_guard& held) {
                  .wall = std::chrono::duration_cast<microseconds>(wall).count(),
                  .promised_until = promised_end_of(held)};
     for (const auto& name : turn_->names) {
-        grant.fence = name == turn_->names.front() ? fence_ : held.fence(name);
+        grant.fence = name == turn_->names.front() ? fence_ : held->fence(name);
         write_for(name, grant);
     }
 }
 
 instant worker::end_of(const any_guard& held) const {
-    const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock never expires
+    const auto until = std::min(held->safe_until(), clock::now() + 1h);  // a naive lock never expires
     return (until + (has_bug(injected_bug::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
 }
 
@@ -151,7 +129,7 @@ microseconds worker::next_check() {
 }
 
 void worker::work(any_guard& held) {
-    const auto lost = is_steady() ? held.managed_guard.lost() : std::stop_token{};
+    const auto lost = is_steady() ? held->lost() : std::stop_token{};
     const auto value = access(false, 0);
     const auto leaves = clock::now() + next_hold();
     if (below(4) == 0) extend(held);
@@ -159,18 +137,18 @@ void worker::work(any_guard& held) {
     do {
         sleep_for(next_check());
         check_guard(held);
-    } while (clock::now() < leaves && held && !stop_.stop_requested());
-    if (is_steady() && !held) await_loss_report(lost);
+    } while (clock::now() < leaves && held->is_valid() && !stop_.stop_requested());
+    if (is_steady() && !held->is_valid()) await_loss_report(lost);
     if (turn_->shared) return;
     if (value) access(true, *value + 1);
-    if (turn_->upgradable && below(3) == 0) change_mode(held);
+    if (turn_->can_change_mode && below(3) == 0) change_mode(held);
 }
 
 // The time is read first, so that a guard recorded as valid was certainly valid at that time.
 void worker::check_guard(const any_guard& held) {
     write({.time = now(),
            .operation = op::check,
-           .phase = held ? phase::ok : phase::failed,
+           .phase = held->is_valid() ? phase::ok : phase::failed,
            .valid_until = end_of(held)});
 }
 
@@ -189,7 +167,7 @@ void worker::await_loss_report(const std::stop_token& lost) {
 void worker::extend(any_guard& held) {
     write({.operation = op::extend, .phase = phase::invoked});
     try {
-        if (held.extend()) write({.operation = op::extend, .phase = phase::ok, .valid_until = end_of(held)});
+        if (held->extend()) write({.operation = op::extend, .phase = phase::ok, .valid_until = end_of(held)});
         else write({.operation = op::extend, .phase = phase::failed});
     } catch (const error& failure) {
         write({.operation = op::extend, .phase = phase::unknown, .why = failure.what()});
@@ -202,16 +180,15 @@ void worker::change_mode(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     // Both invocations are recorded first, because a client that is killed now may hold the lock in either mode.
     write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
-    auto result = upgrade_result::upgraded;
+    auto result = mode_change::refused;
     try {
-        if (turn_->shared) result = turn_->upgradable->try_upgrade_for(held.managed_guard, wait, stop_);
-        else if (!turn_->upgradable->downgrade(held.managed_guard)) result = upgrade_result::lost;
+        result = turn_->shared ? held->upgrade(wait, stop_) : held->downgrade();
     } catch (const error&) {  // the mode is unknown, and the lock is about to be released
         return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
     }
-    const bool is_lost = result == upgrade_result::lost;
+    const bool is_lost = result == mode_change::lost;
     write({.operation = op::release, .phase = is_lost ? phase::failed : phase::ok});
-    if (result == upgrade_result::upgraded) turn_->shared = !turn_->shared;
+    if (result == mode_change::changed) turn_->shared = !turn_->shared;
     ++count_;
     if (is_lost) write({.operation = op::acquire, .phase = phase::failed});
     else write_grant(held);
@@ -246,8 +223,8 @@ void worker::leave(any_guard& held) {
 
 void worker::abandon(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
-    if (has_bug(injected_bug::removes_the_ttl)) load_.redis().command("PERSIST", "lock:" + turn_->names.front());
-    held.abandon();
+    if (has_bug(injected_bug::removes_the_ttl)) load_.command({"PERSIST", "lock:" + turn_->names.front()});
+    held->abandon();
     write({.operation = op::release, .phase = phase::unknown, .why = "abandoned"});
 }
 
@@ -255,10 +232,10 @@ void worker::release(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     auto result = release_result::released;
     if (has_bug(injected_bug::deletes_the_key)) {
-        held.abandon();
-        load_.redis().command("DEL", "lock:" + turn_->names.front());
+        held->abandon();
+        load_.command({"DEL", "lock:" + turn_->names.front()});
     } else {
-        result = is_async_ ? release_async(held.managed_guard) : held.release();
+        result = held->release();
     }
     const bool is_done = result == release_result::released || has_bug(injected_bug::hides_the_loss);
     const bool is_unknown = result == release_result::unknown;
@@ -269,7 +246,7 @@ void worker::release_later(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     const milliseconds time{below(150)};
     record outcome{.operation = op::release, .phase = phase::unknown, .why = "release_after"};
-    held.managed_guard.release_after(time);
+    held->release_after(time);
     outcome.promised_until = now() + time.count() * per_ms;
     write(outcome);
 }

@@ -8,7 +8,6 @@
 #include "verify/faults/fenced_register.hpp"
 #include "verify/faults/held_lock.hpp"
 #include "verify/faults/history.hpp"
-#include "verify/faults/managed/gray_failure.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
@@ -18,8 +17,7 @@ inline constinit std::atomic<bool> should_exit{false};
 
 class worker {
 public:
-    worker(const workload_settings& settings, const workload& load, std::int64_t thread, stallable_thread& self,
-           std::stop_token stop);
+    worker(const workload_settings& settings, const workload& load, std::int64_t thread, std::stop_token stop);
 
     /// Performs random operations until the process is told to exit.
     void run();
@@ -40,9 +38,6 @@ private:
     void write_for(const std::string& name, record entry) const;
     [[nodiscard]] std::string attempt_on(const std::string& name) const;
     [[nodiscard]] milliseconds next_wait();
-    any_guard acquire_blocking(milliseconds wait);
-    any_guard acquire_async(milliseconds wait);
-    static release_result release_async(guard& held);
     void write_grant(const any_guard& held);
     [[nodiscard]] instant end_of(const any_guard& held) const;
     [[nodiscard]] instant promised_end_of(const any_guard& held) const;
@@ -60,7 +55,6 @@ private:
     const workload_settings& settings_;
     const workload& load_;
     std::int64_t thread_;
-    stallable_thread& self_;
     std::stop_token stop_;
     history_writer log_;
     register_client resource_;

@@ -2,7 +2,6 @@
 #include <csignal>
 #include <unistd.h>
 
-#include <deque>
 #include <iostream>
 #include <thread>
 #include <vector>
@@ -30,20 +29,16 @@ void record_start(const workload_settings& settings) {
 
 void run(const workload_settings& settings) {
     const bool is_steady = settings.pace == pace::steady;
-    const workload load{
-        settings, {.on_event = is_steady ? &slow_handler : nullptr, .max_queued_waiters = settings.max_queued_waiters}};
+    const auto load = make_workload(settings);
     if (is_steady) record_start(settings);
     std::stop_source cancel_waits;  // only the waits of pace::steady are long enough to need it
     const auto stop = is_steady ? cancel_waits.get_token() : std::stop_token{};
-    std::deque<stallable_thread> states;
     std::vector<std::jthread> threads;
     for (std::int64_t thread = 0; thread < settings.threads + settings.long_holders; ++thread)
-        threads.emplace_back([&, thread, &state = states.emplace_back()] {
-            worker{settings, load, thread, state, stop}.run();
-        });
+        threads.emplace_back([&, thread] { worker{settings, *load, thread, stop}.run(); });
     if (is_steady) {
-        for (const degraded_process process{settings, load, states}; !should_exit; sleep_for(10ms))
-            run_requested_gray_failure(process);
+        for (; !should_exit; sleep_for(10ms))
+            load->run_requested_gray_failure();
         cancel_waits.request_stop();
         return;  // skips the memory check, because a gray failure may allocate a lot
     }

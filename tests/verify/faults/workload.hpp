@@ -1,29 +1,27 @@
 // The settings of a client, and the locks that it acquires.
 //
-//     const workload load{{.kind = "numbered", .urls = {url}, .limit = 3}};
-//     const turn next = load.next(random, 0);
+//     const auto load = make_workload({.kind = "atomic_semaphore", .urls = {url}, .limit = 3});
+//     const turn next = load->next(random, 0);
 //
-// The kinds of lock are mutex, fair (a FIFO mutex), semaphore, numbered (a semaphore with numbered permits), shared,
-// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The core adds
-// px, fenced, multi_lock, guarded_semaphore, atomic_semaphore and, for the controls, naive and clock_semaphore.
+// The core's kinds of lock are px, fenced, multi_lock, guarded_semaphore, atomic_semaphore and, for the controls, naive
+// and clock_semaphore. managed/workload.cpp adds others.
 //
 // With pace::steady the lease options are random, and each thread always uses the same kind.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <mutex>
+#include <memory>
 #include <optional>
 #include <random>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
-#include <tranca/managed.hpp>
-#include <tranca/managed/async.hpp>
-#include <tranca/tranca.hpp>
+#include <tranca/arguments.hpp>
+
+#include "verify/faults/held_lock.hpp"
 
 template <>
 struct nlohmann::adl_serializer<std::chrono::milliseconds> {
@@ -33,15 +31,7 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
     }
 };
 
-#include "managed/support/lease_fields.hpp"
-
 namespace tranca::faults_test {
-
-using namespace managed;
-using managed::acquirable;
-using managed::guard;
-using managed::semaphore_options;
-using managed::detail::lease_options;
 
 /// How often the clients request a lock.
 ///
@@ -83,7 +73,7 @@ struct workload_settings {
     // For pace::steady.
     std::int64_t long_holders{0};  // extra threads that each hold an uncontended lock beyond its TTL
     bool uses_async{true};         // for some of the turns
-    std::string request_file{};    // set for the degraded client; see gray_failure.hpp
+    std::string request_file{};    // set for the degraded client; see managed/gray_failure.hpp
     milliseconds failure_duration{0};
     std::string crowded_lock{};  // "fair", "semaphore" or "shared"
 };
@@ -94,44 +84,45 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(workload_settings, kind, urls, file, resource
 
 inline constexpr const char* large_value_key = "large_value";
 
-/// An executor that runs a completion on the library's thread.
-inline void run_inline(const std::function<void()>& completion) { completion(); }
-
-using first_lock = std::shared_ptr<const tranca::acquirable>;
+struct lease_terms {
+    milliseconds ttl{};
+    std::optional<milliseconds> renew_every{};  // zero for no renewal, or empty for the library's default
+    milliseconds max_hold{};
+    int replicas{0};  // how many have to acknowledge the grant
+    bool replicates_renewals{false};
+};
 
 /// The lock and options for one acquisition.
 struct turn {
     std::vector<std::string> names;
-    std::variant<acquirable, first_lock> from;
-    std::int64_t permits{0};                   // of a semaphore
-    std::optional<shared_mutex> upgradable{};  // set if the holder can upgrade or downgrade
+    std::function<any_guard(milliseconds wait, bool is_async, std::stop_token stop)> acquire;
+    std::int64_t permits{0};  // of a semaphore
+    bool can_change_mode{false};
     bool shared{false};
-    lease_options lease{};
+    lease_terms lease{};
 };
 
 /// Owns the connections of a client and chooses its turns. Thread-safe.
 class workload {
 public:
-    explicit workload(workload_settings settings, const client_options& options = {});
+    virtual ~workload() = default;
 
-    [[nodiscard]] turn next(std::mt19937_64& random, std::int64_t thread) const;
+    [[nodiscard]] virtual turn next(std::mt19937_64& random, std::int64_t thread) const = 0;
     /// Returns a turn that only one client can hold at a time. Semaphores have a single permit.
-    [[nodiscard]] turn exclusive_turn(const lease_options& lease, const replicas& wanted = {}) const;
-    [[nodiscard]] std::vector<std::string> kinds() const;
-    [[nodiscard]] client& redis() const { return clients_.front(); }
+    [[nodiscard]] virtual turn exclusive_turn(const lease_terms& lease) const = 0;
+    virtual void command(const arguments& name_and_arguments) const = 0;
 
-private:
-    [[nodiscard]] const tranca::connection& core_connection() const;  // shared by all threads
-    [[nodiscard]] lease_options random_lease(std::mt19937_64& random) const;
-    [[nodiscard]] turn make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
-                                 std::mt19937_64& random) const;
-
-    workload_settings settings_;
-    lease_options lease_;
-    mutable std::vector<client> clients_;
-    mutable std::mutex connection_mutex_;
-    mutable std::optional<tranca::connection> connection_;
-    std::optional<quorum_mutex> quorum_;  // reused because it remembers its last fencing token
+    // For the gray failures of pace::steady.
+    virtual void attach_this_thread(std::int64_t /*thread*/) const {}
+    virtual void run_requested_gray_failure() const {}
 };
+
+[[nodiscard]] std::unique_ptr<workload> make_workload(const workload_settings& settings);
+
+/// Returns a URL of the settings with their timeouts.
+[[nodiscard]] std::string with_timeouts(const std::string& url, const workload_settings& settings);
+
+/// Returns one or two of three names that begin with `name`, in random order.
+[[nodiscard]] std::vector<std::string> some_names(const std::string& name, std::mt19937_64& random);
 
 }  // namespace tranca::faults_test

@@ -1,35 +1,11 @@
 #include "verify/interleave/diagram.hpp"
 
-#include <tranca/managed/detail/protocol/mutex_protocol.hpp>
-#include <tranca/managed/detail/protocol/permit_protocol.hpp>
-
 #include "support/resp.hpp"
+#include "verify/interleave/extension.hpp"
 
 namespace tranca::interleave {
 
 namespace {
-
-struct named_script {
-    const char* name;
-    const detail::script& script;
-};
-
-#define NAMED(name) \
-    named_script { #name, detail::scripts::name }
-const named_script all_scripts[]{NAMED(fenced_read),         NAMED(fenced_write),
-                                 NAMED(mutex_acquire),       NAMED(mutex_adopt),
-                                 NAMED(mutex_confirm),       NAMED(mutex_extend),
-                                 NAMED(mutex_release),       NAMED(mutex_transaction),
-                                 NAMED(mutex_transfer),      NAMED(permits_extend),
-                                 NAMED(permits_renew_state), NAMED(permits_transfer),
-                                 NAMED(semaphore_acquire),   NAMED(semaphore_acquire_numbered),
-                                 NAMED(semaphore_adopt),     NAMED(semaphore_release),
-                                 NAMED(semaphore_set_limit), NAMED(shared_acquire),
-                                 NAMED(shared_downgrade),    NAMED(shared_release),
-                                 NAMED(shared_upgrade)};
-#undef NAMED
-
-constexpr std::size_t token_size = 32;
 
 // Also matches an owner token that is followed by a label, or by a host in the core.
 bool begins_with_token(std::string_view word) {
@@ -50,16 +26,15 @@ std::vector<std::string> tokens_in(std::string_view bytes) {
 }
 
 void load_all_scripts(testing::raw_client& raw) {
-    for (const auto& entry : all_scripts)
-        if (raw.checked_command({"SCRIPT", "LOAD", std::string{entry.script.text}}).text != entry.script.sha1())
-            throw std::logic_error("the hash of " + std::string{entry.script.text} + " is wrong");
+    for (const auto& entry : all_scripts())
+        if (raw.checked_command({"SCRIPT", "LOAD", entry.text}).text != entry.sha1)
+            throw std::logic_error("the hash of " + entry.text + " is wrong");
 }
 
 std::string diagram::describe(const std::vector<std::string>& command) const {
     if (command.size() > 3 && command[0].starts_with("EVAL"))
-        for (const auto& entry : all_scripts)
-            if (command[1] == entry.script.sha1() || command[1] == entry.script.text)
-                return std::string{entry.name} + " " + command[3];
+        for (const auto& entry : all_scripts())
+            if (command[1] == entry.sha1 || command[1] == entry.text) return entry.name + " " + command[3];
     if (command.size() > 3 && command[0] == "EVAL") return "EVAL ... " + command[3];
     std::string result;
     for (const auto& word : command) {

@@ -10,6 +10,8 @@
 
 namespace tranca::interleave {
 
+inline constexpr std::size_t token_size = 32;
+
 // Returns the owner tokens in a request.
 [[nodiscard]] std::vector<std::string> tokens_in(std::string_view bytes);
 

@@ -9,8 +9,8 @@ using Explorer = Interleaved;
 tranca::px_lock px_lock_of(worker& self) { return {self.core_connection(), "thing", {.ttl = long_ttl}}; }
 
 void ping_twice(worker& self) {
-    self.redis().command("PING");
-    self.redis().command("PING");
+    self.core_connection().command("PING");
+    self.core_connection().command("PING");
 }
 
 TEST_F(Explorer, RunsEveryOrderOnce) {
@@ -27,20 +27,9 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
     EXPECT_EQ(count(1, false, {{action::script_flush}, 0}), 1u);
 }
 
-TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
-    const auto hold = [](worker& self) {
-        auto held = mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease())}}.try_acquire_for(long_wait, self.stop());
-        if (!held) return;
-        self.holds_until_next_request(held, {{"it"}});
-        self.redis().command("DEL", "lock:thing");
-        held.abandon();
-    };
-    expect_violation(lock_scenario("a release that notifies nobody", times(2, hold)), "sleeps while the lock is free");
-}
-
 TEST_F(Explorer, FindsAFencingTokenIssuedBeforeTheLock) {
     const auto hold = [](worker& self) {
-        const auto number = self.redis().command("INCR", "number").integer();
+        const auto number = self.core_connection().command("INCR", "number").integer();
         auto held = px_lock_of(self).try_acquire();
         if (!held) return;
         self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});

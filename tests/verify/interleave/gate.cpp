@@ -2,10 +2,9 @@
 
 #include <sys/socket.h>
 
-#include "managed/support/script_calls.hpp"
-
 #include "support/resp.hpp"
 #include "verify/interleave/diagram.hpp"
+#include "verify/interleave/extension.hpp"
 
 namespace tranca::interleave {
 
@@ -45,6 +44,11 @@ std::string_view take_frame(std::string_view& bytes) {
     return frame;
 }
 
+bool is_release_script(const std::string& word) {
+    return std::ranges::any_of(all_scripts(),
+                               [&](const auto& script) { return script.is_release && script.sha1 == word; });
+}
+
 }  // namespace
 
 gate::gate(const testing::address& server)
@@ -74,13 +78,15 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
             requests_.push_back({connection.get()});
         requests_.back().bytes += command;
         ++requests_.back().commands;
-        if (std::ranges::any_of(words, testing::is_release_script)) released_tokens_.insert(tokens_in(command).at(0));
+        if (std::ranges::any_of(words, is_release_script)) released_tokens_.insert(tokens_in(command).at(0));
     }
 }
 
 // A subscription health check changes nothing on the server, so it is answered at once instead of becoming a step.
 void gate::answer_health_check(const unique_fd& connection, const std::string& channel) {
-    if (is_subscribed()) testing::send_all(subscriber_, request{"message", channel, "test"}.bytes());
+    const auto message =
+        "*3\r\n$7\r\nmessage\r\n$" + std::to_string(channel.size()) + "\r\n" + channel + "\r\n$4\r\ntest\r\n";
+    if (is_subscribed()) testing::send_all(subscriber_, message);
     testing::send_all(connection, ":1\r\n");
 }
 
@@ -120,7 +126,7 @@ void gate::read_notifications() {
     for (std::string_view bytes = received; !bytes.empty();)
         notifications_.emplace_back(take_frame(bytes));
     std::erase_if(notifications_, [&](const std::string& message) {
-        return released_tokens_.contains(testing::command_words(message).back().substr(0, token::size));
+        return released_tokens_.contains(testing::command_words(message).back().substr(0, token_size));
     });
 }
 

@@ -1,6 +1,6 @@
 // A proxy for one client that holds each request and notification until the scheduler lets it pass.
 //
-//     client redis{proxy.url()};
+//     connection redis{proxy.url()};
 //     proxy.read_from_client();
 //     const auto next = proxy.take_request();
 //     proxy.reply(next, proxy.execute(next));

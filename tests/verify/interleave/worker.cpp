@@ -1,36 +1,13 @@
 #include "verify/interleave/worker.hpp"
 
 #include <tranca/detail/session/round_trip.hpp>
-#include <tranca/managed/detail/runtime/client_state.hpp>
-#include <tranca/managed/detail/runtime/io_loop.hpp>
 
 namespace tranca::interleave {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-detached occupy([[maybe_unused]] std::shared_ptr<async_context> requester, std::promise<void> begun,
-                std::future<void> end) {
-    begun.set_value();
-    end.wait();
-    co_return;
-}
-
-}  // namespace
-
 worker::worker(shared_state& shared, std::size_t number, const testing::address& server)
-    : shared_(shared),
-      number_(number),
-      gate_(server),
-      redis_(gate_.url() + "?command_timeout=3600s", {.max_idle_time = 24h}) {
-    const auto requester = std::make_shared<async_context>(*state_of(redis_));
-    std::promise<void> begun;
-    const auto is_occupied = begun.get_future();
-    requester->start(occupy(requester, std::move(begun), frees_io_thread_.get_future()));
-    is_occupied.wait();
-    state_of(redis_)->renewed_leases() -= 1'000;  // so the client's thread does all I/O, even while it holds a lease
-}
+    : shared_(shared), number_(number), gate_(server) {}
 
 redisContext* worker::connect_to_gate() {
     tranca::detail::hiredis::context_ptr context{::redisConnectUnix(gate_.socket_path().c_str())};
@@ -52,14 +29,7 @@ void worker::reset() {
 
 // Clients subscribe before the schedule starts, because that involves a thread that the scheduler does not control.
 void worker::subscribe() {
-    thread_.start([this] {
-        auto& subscriptions = state_of(redis_)->transport().subscriptions();
-        const auto server = address_of(redis_.where());
-        for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once(30s))
-            subscriptions.on_lock_busy(server, {}, false);
-        subscriptions.on_lock_busy(server, subscriptions.channel_of(server), true);
-        await_background_calls();
-    });
+    thread_.start([this] { background_->subscribe(); });
     run_to_end();
 }
 
@@ -75,21 +45,7 @@ void worker::run(const body& work) {
         shared_.holders.report(std::string{"an exception: "} + failure.what());
     }
     shared_.holders.leave(number_);
-    await_background_calls();
-}
-
-void worker::poll_once(clock::duration limit) {
-    const auto& state = state_of(redis_);
-    blocking_context this_thread;
-    static_cast<void>(this_thread.wait_until(clock::now() + limit, {&state, 1}));
-}
-
-// Does the work of the I/O thread. Every other iteration does not wait, because it may only have to drop a canceled
-// call.
-void worker::await_background_calls() {
-    for (bool waits = false; state_of(redis_)->transport().has_calls_to_deliver(clock::time_point::max());
-         waits = !waits)
-        poll_once(waits ? 30s : 0s);
+    background_->await_background_calls();
 }
 
 void worker::note(const std::string& text) {
@@ -121,16 +77,6 @@ void worker::record_busy() {
 void worker::gives_up() {
     note("gives up");
     if (!stop_.stop_requested()) shared_.holders.report(letter() + " never acquires the lock");
-}
-
-void worker::holds(const guard& held, hold claim) {
-    if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
-    claim.permits.assign(held.permit_numbers().begin(), held.permit_numbers().end());
-    enter(claim, static_cast<bool>(held), held.safe_until());
-}
-
-void worker::holds(const tranca::guard& held, const hold& claim) {
-    enter(claim, static_cast<bool>(held), held.safe_until());
 }
 
 void worker::enter(const hold& claim, bool is_valid, clock::time_point valid_until) {
@@ -238,7 +184,7 @@ void worker::draw(const gate::client_request& outgoing, std::string_view remark)
 
 // A client that waits for a new connection does not count as blocked, because another thread is connecting for it.
 void worker::run_until_blocked() {
-    for (thread_.resume(); is_alive() && state_of(redis_)->transport().is_connecting(); thread_.resume())
+    for (thread_.resume(); is_alive() && background_->is_connecting(); thread_.resume())
         std::this_thread::sleep_for(20us);
     gate_.read_from_client();
 }

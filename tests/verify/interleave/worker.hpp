@@ -1,31 +1,24 @@
 // One client in a schedule, with its thread, its gate and the locks that it believes it holds.
 //
-//     void try_mutex(worker& self) {
-//         auto held = mutex{self.redis(), "thing"}.try_acquire();
+//     void try_px_lock(worker& self) {
+//         auto held = px_lock{self.core_connection(), "thing"}.try_acquire();
 //         if (held.empty()) return self.record_busy();
 //         self.holds_and_releases(held, {{"thing"}});
 //     }
-//
-// The client's I/O thread is kept busy, so that the stepped thread does all I/O and no lease is renewed.
 #pragma once
+
+#include <stop_token>
 
 #include <tranca/tranca.hpp>
 
 #include "verify/interleave/diagram.hpp"
+#include "verify/interleave/extension.hpp"
 #include "verify/interleave/gate.hpp"
 #include "verify/interleave/holders.hpp"
 #include "verify/interleave/scenario.hpp"
 #include "verify/interleave/stepped_thread.hpp"
 
 namespace tranca::interleave {
-
-using namespace managed;
-using namespace managed::detail;
-namespace testing = tranca::testing;
-namespace detail = managed::detail;
-using managed::acquirable;
-using managed::guard;
-using managed::semaphore_options;
 
 // State shared by all clients of a schedule.
 struct shared_state {
@@ -41,10 +34,9 @@ struct shared_state {
 class worker {
 public:
     worker(shared_state& shared, std::size_t number, const testing::address& server);
-    ~worker() { frees_io_thread_.set_value(); }
 
     // Called by the client code of a scenario.
-    client& redis() { return redis_; }
+    background_client& background() { return *background_; }
     tranca::connection& core_connection() {
         uses_core_ = true;
         return core_connection_;
@@ -53,13 +45,20 @@ public:
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
     void record_busy();
-    void gives_up();                            // a violation unless a stop was requested
-    void holds(const guard& held, hold claim);  // until the next claim, or until the lease expires
-    void holds(const tranca::guard& held, const hold& claim);
+    void gives_up();  // a violation unless a stop was requested
+
+    /// The claim lasts until the next one, or until the lease expires.
+    void holds(const auto& held, hold claim) {
+        if constexpr (requires { held.permit_numbers(); }) {
+            if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
+            claim.permits.assign(held.permit_numbers().begin(), held.permit_numbers().end());
+        }
+        enter(claim, static_cast<bool>(held), held.safe_until());
+    }
 
     void holds_until_next_request(const auto& held, const hold& claim) {
         holds(held, claim);
-        await_background_calls();
+        background_->await_background_calls();
         leaves_with_next_request_ = true;
     }
 
@@ -67,9 +66,6 @@ public:
         holds_until_next_request(held, claim);
         check_release(held.release());
     }
-
-    /// Each client has a different TTL, so that a lease can expire while a ticket is still valid.
-    [[nodiscard]] lease_options lease() const { return {.ttl = std::chrono::seconds{6 + number_}}; }
 
     // Called by the scheduler.
     void reset();
@@ -94,8 +90,6 @@ private:
     void check_release(release_result result);
     void subscribe();
     void run(const body& work);
-    void poll_once(clock::duration limit);
-    void await_background_calls();
     void run_until_blocked();
     void send_request(action next);
     void draw(const gate::client_request& outgoing, std::string_view remark);
@@ -103,9 +97,8 @@ private:
     shared_state& shared_;
     std::size_t number_;
     gate gate_;
-    client redis_;
+    std::unique_ptr<background_client> background_ = make_background_client(gate_);
     tranca::connection core_connection_{[this] { return connect_to_gate(); }};
-    std::promise<void> frees_io_thread_;
     stepped_thread thread_;
 
     // State of the current schedule.

@@ -33,7 +33,7 @@ constinit std::atomic<bool> is_sink_blocked{false};
 
 // Stalls only one thread per contended lock, so that each lock still has a healthy thread in this process.
 void stall_threads(const degraded_process& process) {
-    const auto candidates = process.load.kinds().size();
+    const auto candidates = process.contended_locks;
     std::set<std::size_t> stalled;
     const auto record_change = [&](const char* change, std::size_t thread) {
         process.log.write({.attempt = change, .target = ::getpid(), .thread = static_cast<std::int64_t>(thread) + 1});
@@ -58,7 +58,7 @@ void block_lost_callbacks(const degraded_process& process) {
     std::vector<guard> guards;
     std::list<std::stop_callback<std::function<void()>>> callbacks;
     for (int i = 0; i < 8; ++i) {
-        const mutex lock{process.load.redis(), "degraded" + std::to_string(i), {.ttl = 300ms, .renew_every = 0ms}};
+        const mutex lock{process.redis, "degraded" + std::to_string(i), {.ttl = 300ms, .renew_every = 0ms}};
         guards.push_back(lock.acquire());
         callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.remaining()); });
     }
@@ -67,7 +67,7 @@ void block_lost_callbacks(const degraded_process& process) {
 
 // The event handler blocks when this lock is renewed.
 void block_sink(const degraded_process& process) {
-    const auto held = mutex{process.load.redis(), "degraded", {.ttl = 300ms}}.acquire();
+    const auto held = mutex{process.redis, "degraded", {.ttl = 300ms}}.acquire();
     is_sink_blocked = true;
     sleep_for(process.settings.failure_duration);
     is_sink_blocked = false;
@@ -76,7 +76,7 @@ void block_sink(const degraded_process& process) {
 
 void block_executor(const degraded_process& process) {
     const auto time = process.settings.failure_duration;
-    const mutex lock{process.load.redis(), "degraded"};
+    const mutex lock{process.redis, "degraded"};
     async::acquire(lock, 1s, run_inline, [time](const std::exception_ptr&, async::guard held) {
         held.release();
         sleep_for(time);
@@ -87,7 +87,7 @@ void block_executor(const degraded_process& process) {
 void read_large_value(const degraded_process& process) {
     for (const testing::deadline end{process.settings.failure_duration}; !end.expired();) {
         try {
-            static_cast<void>(fenced_read(process.load.redis(), large_value_key, 1));
+            static_cast<void>(fenced_read(process.redis, large_value_key, 1));
         } catch (const error&) {  // the read may time out, as long as the locks are unaffected
         }
     }
@@ -98,7 +98,7 @@ void await_earlier_requests(const client& redis) { const auto held = mutex{redis
 
 // Takes a contended lock, and queues a crowd behind it. The healthy waiters of that lock queue among the crowd.
 guard gather_crowd(const degraded_process& process, const std::stop_token& stop) {
-    const auto& redis = process.load.redis();
+    const auto& redis = process.redis;
     const auto& name = process.settings.crowded_lock;
     const auto lock_with = [&](const lease_options& lease) -> acquirable {
         if (name == "fair") return mutex{redis, name, {LEASE_FIELDS(lease), .fairness = fairness::strict}};

@@ -10,10 +10,22 @@
 #include <atomic>
 #include <deque>
 
+#include <tranca/managed.hpp>
+
+#include "managed/support/lease_fields.hpp"
 #include "verify/faults/history.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
+
+using namespace managed;
+using managed::acquirable;
+using managed::guard;
+using managed::semaphore_options;
+using managed::detail::lease_options;
+
+/// An executor that runs a completion on the library's thread.
+inline void run_inline(const std::function<void()>& completion) { completion(); }
 
 /// A thread of the workload, which a signal handler can park while it sleeps in a wait.
 class stallable_thread {
@@ -53,7 +65,8 @@ void slow_handler(const event& happening) noexcept;
 /// The process in which a gray failure runs.
 struct degraded_process {
     const workload_settings& settings;
-    const workload& load;
+    client& redis;
+    std::size_t contended_locks;
     std::deque<stallable_thread>& threads;
     history_writer log{settings.file};
 };

@@ -1,12 +1,12 @@
 // Tests the guarantees of a lease when replies are delayed or lost.
-#include "verify/interleave/interleave_fixture.hpp"
+#include "verify/interleave/managed/managed_client.hpp"
 
 namespace tranca::interleave {
 namespace {
 
 using InterleavedLease = Interleaved;
 
-mutex mutex_of(worker& self) { return {self.redis(), "thing", {LEASE_FIELDS(self.lease())}}; }
+mutex mutex_of(worker& self) { return {client_of(self), "thing", {LEASE_FIELDS(lease_of(self))}}; }
 void try_once(worker& self) { hold_if_free(self, mutex_of(self)); }
 void wait_for_lock(worker& self) { hold_when_free(self, mutex_of(self)); }
 
@@ -44,7 +44,7 @@ TEST_F(InterleavedLease, StartsWhenTheTicketIsRequested) {
 
 // The holder's lease ends before the waiter's next regular request.
 TEST_F(InterleavedLease, WaiterRetriesWhenTheLeaseExpires) {
-    const auto try_briefly = [](worker& self) { hold_if_free(self, mutex{self.redis(), "thing", {.ttl = 1s}}); };
+    const auto try_briefly = [](worker& self) { hold_if_free(self, mutex{client_of(self), "thing", {.ttl = 1s}}); };
     expect_no_violation(lock_scenario("lease, a short TTL expires", {try_briefly, wait_for_lock}, {{action::expiry}}));
 }
 
@@ -74,10 +74,10 @@ TEST_F(InterleavedFence, LosesNoUpdateIfALeaseExpires) {
         auto held = mutex_of(self).try_acquire();
         if (held.empty()) return self.record_busy();
         const auto fence = held.fence().value();
-        const auto stored = fenced_read(self.redis(), "ledger", fence);
+        const auto stored = fenced_read(client_of(self), "ledger", fence);
         if (stored.refused) return self.note("read rejected");
         const auto next = std::to_string(number_in(stored.value.value_or("")) + 1);
-        if (!fenced_write(self.redis(), "ledger", fence, next)) return self.note("write rejected");
+        if (!fenced_write(client_of(self), "ledger", fence, next)) return self.note("write rejected");
         self.note("has written " + next);
         ++*updates;
     };

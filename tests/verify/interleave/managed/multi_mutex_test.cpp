@@ -1,5 +1,5 @@
 // Searches the interleavings of two or three multi_mutex clients, with and without faults.
-#include "verify/interleave/interleave_fixture.hpp"
+#include "verify/interleave/managed/managed_client.hpp"
 
 namespace tranca::interleave {
 namespace {
@@ -17,8 +17,8 @@ scenario clients_for(const std::string& name, const std::vector<names>& wanted, 
                 waits ? hold_when_free(self, lock, mode::exclusive, lock_names)
                       : hold_if_free(self, lock, mode::exclusive, lock_names);
             };
-            if (lock_names.size() > 1) hold(multi_mutex{self.redis(), lock_names, {LEASE_FIELDS(self.lease())}});
-            else hold(mutex{self.redis(), lock_names[0], {LEASE_FIELDS(self.lease())}});
+            if (lock_names.size() > 1) hold(multi_mutex{client_of(self), lock_names, {LEASE_FIELDS(lease_of(self))}});
+            else hold(mutex{client_of(self), lock_names[0], {LEASE_FIELDS(lease_of(self))}});
         });
     result.is_free = [wanted](testing::raw_client& raw, std::size_t client, bool) {
         return std::ranges::all_of(wanted[client], [&](const auto& lock) { return raw.exists("lock:" + lock) == 0; });

@@ -1,23 +1,23 @@
 // Searches the interleavings of two or three mutex clients, with and without faults.
 #include <tranca/managed/detail/runtime/lease.hpp>
 
-#include "verify/interleave/interleave_fixture.hpp"
+#include "verify/interleave/managed/managed_client.hpp"
 
 namespace tranca::interleave {
 namespace {
 
 using InterleavedMutex = Interleaved;
 
-mutex the_mutex(worker& self) { return {self.redis(), "thing", {LEASE_FIELDS(self.lease())}}; }
+mutex the_mutex(worker& self) { return {client_of(self), "thing", {LEASE_FIELDS(lease_of(self))}}; }
 void try_mutex(worker& self) { hold_if_free(self, the_mutex(self)); }
 void wait_for_mutex(worker& self) { hold_when_free(self, the_mutex(self)); }
 
 void wait_for_unfenced_mutex(worker& self) {
-    hold_when_free(self, mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease()), .fencing = fencing::off}});
+    hold_when_free(self, mutex{client_of(self), "thing", {LEASE_FIELDS(lease_of(self)), .fencing = fencing::off}});
 }
 
 void wait_for_fair_mutex(worker& self) {
-    hold_when_free(self, mutex{self.redis(), "thing", {LEASE_FIELDS(self.lease()), .fairness = fairness::strict}});
+    hold_when_free(self, mutex{client_of(self), "thing", {LEASE_FIELDS(lease_of(self)), .fairness = fairness::strict}});
 }
 
 scenario mutex_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
@@ -70,7 +70,7 @@ TEST_F(InterleavedMutex, SkipsAWaiterThatHasCrashed) {
 
 TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
     const auto wait_briefly = [](worker& self) {
-        hold_when_free(self, mutex{self.redis(), "thing", {.ttl = 1s, .fairness = fairness::strict}});
+        hold_when_free(self, mutex{client_of(self), "thing", {.ttl = 1s, .fairness = fairness::strict}});
     };
     const auto setup =
         mutex_scenario("an expired ticket", {try_mutex, wait_briefly, wait_for_fair_mutex}, {{action::pause}});

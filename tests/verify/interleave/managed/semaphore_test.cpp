@@ -1,5 +1,5 @@
 // Searches the interleavings of two to four semaphore clients, with and without faults.
-#include "verify/interleave/interleave_fixture.hpp"
+#include "verify/interleave/managed/managed_client.hpp"
 
 namespace tranca::interleave {
 namespace {
@@ -7,7 +7,7 @@ namespace {
 using InterleavedSemaphore = Interleaved;
 
 semaphore the_semaphore(worker& self, std::int64_t limit, bool numbered = false) {
-    return {self.redis(), "thing", limit, {LEASE_FIELDS(self.lease()), .numbered = numbered}};
+    return {client_of(self), "thing", limit, {LEASE_FIELDS(lease_of(self)), .numbered = numbered}};
 }
 body try_permit(std::int64_t limit) {
     return [limit](worker& self) { hold_if_free(self, the_semaphore(self, limit), mode::counted); };

@@ -1,12 +1,12 @@
 // Searches the interleavings of two to four shared_mutex clients, with and without faults.
-#include "verify/interleave/interleave_fixture.hpp"
+#include "verify/interleave/managed/managed_client.hpp"
 
 namespace tranca::interleave {
 namespace {
 
 using InterleavedSharedMutex = Interleaved;
 
-shared_mutex the_shared_mutex(worker& self) { return {self.redis(), "thing", {LEASE_FIELDS(self.lease())}}; }
+shared_mutex the_shared_mutex(worker& self) { return {client_of(self), "thing", {LEASE_FIELDS(lease_of(self))}}; }
 void try_to_write(worker& self) { hold_if_free(self, the_shared_mutex(self)); }
 void try_to_read(worker& self) { hold_if_free(self, the_shared_mutex(self).shared(), mode::shared); }
 void write(worker& self) { hold_when_free(self, the_shared_mutex(self)); }
