@@ -1,42 +1,6 @@
-// The names that a snippet in the documentation may use without declaring them, and the program that runs one snippet:
-//
-//     snippets PORT NAME
+// What the snippets about the core have in scope. They are compiled as C++17.
 #pragma once
 
-#include <chrono>
-#include <iostream>
-#include <map>
-#include <string>
+#include "snippet_runner.hpp"
 
-#include <tranca/managed.hpp>
-#include <tranca/tranca.hpp>
-
-using namespace std::chrono_literals;
-
-// Placeholders for the application's own code.
-void do_work(const auto&...) {}
-int read_from_storage(const auto&...) { return 0; }
-void write_to_storage(const auto&...) {}
-
-struct snippet_context {
-    int port;
-    std::string host = "127.0.0.1";
-    std::string password;
-    std::string url = "redis://" + host + ":" + std::to_string(port);
-    tranca::managed::client redis{url};
-    tranca::connection connection{host, port};
-};
-
-inline std::map<std::string, void (*)(int port)> snippets;
-
-#define SNIPPET(name)                                                                        \
-    struct name : snippet_context {                                                          \
-        void run();                                                                          \
-    };                                                                                       \
-    const auto name##_entry = snippets.emplace(#name, [](int port) { name{{port}}.run(); }); \
-    void name::run()
-
-int main(int argc, char** argv) {
-    if (argc != 3) return 2;
-    snippets.at(argv[2])(std::stoi(argv[1]));
-}
+struct snippet_context : core_context {};

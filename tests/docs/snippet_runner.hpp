@@ -1,0 +1,50 @@
+// The names that any snippet in the documentation may use without declaring them, and the program that runs one
+// snippet:
+//
+//     snippets PORT NAME
+//
+// The header that includes this one defines snippet_context, which is the base class of each snippet.
+#pragma once
+
+#include <chrono>
+#include <iostream>
+#include <map>
+#include <string>
+
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+
+// Placeholders for the application's own code.
+template <class... Arguments>
+void do_work(const Arguments&...) {}
+
+template <class... Arguments>
+int read_from_storage(const Arguments&...) {
+    return 0;
+}
+
+template <class... Arguments>
+void write_to_storage(const Arguments&...) {}
+
+struct core_context {
+    int port;
+    std::string host = "127.0.0.1";
+    std::string password{};
+    std::string url = "redis://" + host + ":" + std::to_string(port);
+    tranca::connection connection{host, port};
+};
+
+inline std::map<std::string, void (*)(int port)> snippets;
+
+#define SNIPPET(name)                                                                          \
+    struct name : snippet_context {                                                            \
+        void run();                                                                            \
+    };                                                                                         \
+    const auto name##_entry = snippets.emplace(#name, [](int port) { name{{{port}}}.run(); }); \
+    void name::run()
+
+int main(int argc, char** argv) {
+    if (argc != 3) return 2;
+    snippets.at(argv[2])(std::stoi(argv[1]));
+}
