@@ -18,10 +18,12 @@ foreach(example first_lock borrowed_context market_under_one_lock market_under_s
   add_dependencies(tranca_core_examples tranca_example_${example})
 endforeach()
 
+# This example uses Linux system calls directly.
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND cxx_std_20 IN_LIST CMAKE_CXX_COMPILE_FEATURES)
+  tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::tranca)
+  target_compile_features(tranca_example_failure_modes PRIVATE cxx_std_20)
+endif()
+
 if(TRANCA_BUILD_MANAGED)
   add_subdirectory(managed)
-  # This example ends with the managed locks, and uses Linux system calls directly.
-  if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
-    tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::managed)
-  endif()
 endif()

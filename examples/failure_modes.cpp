@@ -15,6 +15,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <future>
 #include <iomanip>
@@ -23,8 +24,6 @@
 #include <string>
 #include <thread>
 
-#include <tranca/managed.hpp>
-#include <tranca/managed/testing.hpp>
 #include <tranca/tranca.hpp>
 
 using namespace std::chrono_literals;
@@ -35,12 +34,55 @@ namespace {
 
 constexpr std::chrono::milliseconds short_ttl = 500ms, long_ttl = 10min;
 
+// A redis-server on a Unix socket, which also ends if this process is killed.
+class temporary_redis {
+public:
+    temporary_redis() {
+        if (::mkdtemp(directory_.data()) == nullptr) throw std::runtime_error{"cannot create a temporary directory"};
+        const auto path = socket();
+        pid_ = ::fork();
+        if (pid_ < 0) throw std::runtime_error{"cannot start a process"};
+        if (pid_ == 0) {
+            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+            ::execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save", "",
+                     "--logfile", "/dev/null", nullptr);
+            ::_exit(1);
+        }
+        for (; !is_up(); std::this_thread::sleep_for(10ms)) {
+            const bool has_ended = ::waitpid(pid_, nullptr, WNOHANG) != 0;
+            if (has_ended) throw std::runtime_error{"cannot start redis-server"};
+        }
+    }
+
+    ~temporary_redis() {
+        ::kill(pid_, SIGKILL);
+        ::waitpid(pid_, nullptr, 0);
+        std::filesystem::remove_all(directory_);
+    }
+
+    temporary_redis(const temporary_redis&) = delete;
+    temporary_redis& operator=(const temporary_redis&) = delete;
+
+    std::string socket() const { return directory_ + "/redis.sock"; }
+
+private:
+    bool is_up() const try {
+        connection{{.unix_socket = socket()}}.command("PING");
+        return true;
+    } catch (const error&) {
+        return false;
+    }
+
+    std::string directory_ = "/tmp/tranca-XXXXXX";
+    pid_t pid_ = -1;
+};
+
 // Stops this process with all its threads, as a suspended virtual machine or heavy swapping would.
 void stop_here() { ::kill(::getpid(), SIGSTOP); }
 
 // Stops this process after it has sent its next write, before it reads the reply. Redis holds that write back until
 // the process has stopped.
-void stop_after_next_write(tranca::managed::client& redis) {
+void stop_after_next_write(connection& redis) {
     redis.command("CLIENT", "PAUSE", 600'000, "WRITE");
     std::thread{[&redis] {
         while (redis.command("INFO", "clients").text().find("blocked_clients:1") == std::string::npos)
@@ -51,7 +93,7 @@ void stop_after_next_write(tranca::managed::client& redis) {
 
 // Returns a clock that stops this process after a fair_semaphore has incremented its counter, but before it has read
 // its rank.
-wall_clock stop_before_ranking(tranca::managed::client& redis) {
+wall_clock stop_before_ranking(connection& redis) {
     return [&redis] {
         const bool has_number = redis.command("EXISTS", "demo:counter").integer() == 1;
         const bool is_ranked = redis.command("EXISTS", "demo").integer() == 1;
@@ -63,7 +105,7 @@ wall_clock stop_before_ranking(tranca::managed::client& redis) {
 // Client A. The constructor returns when `work` has stopped the process.
 class stopped_process {
 public:
-    stopped_process(tranca::managed::client& redis, const std::function<bool()>& work) : pid_(::fork()) {
+    stopped_process(connection& redis, const std::function<bool()>& work) : pid_(::fork()) {
         if (pid_ == 0) run(work);
         if (pid_ < 0 || !WIFSTOPPED(wait())) throw std::runtime_error{"client A did not stop"};
         redis.command("CLIENT", "UNPAUSE");
@@ -98,7 +140,7 @@ private:
 };
 
 // Scenario 1.
-std::string crash_while_holding(tranca::managed::client& redis, const acquirable& a, const acquirable& b) {
+std::string crash_while_holding(connection& redis, const acquirable& a, const acquirable& b) {
     const auto work = [&] {
         const auto held = a.acquire();
         stop_here();
@@ -109,7 +151,7 @@ std::string crash_while_holding(tranca::managed::client& redis, const acquirable
     return b.try_acquire().empty() ? "FAILS the lock is still taken" : "ok    B gets the lock";
 }
 
-void crash_after_first_write(tranca::managed::client& redis, const acquirable& a) {
+void crash_after_first_write(connection& redis, const acquirable& a) {
     const auto work = [&] {
         a.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
         stop_after_next_write(redis);
@@ -119,7 +161,7 @@ void crash_after_first_write(tranca::managed::client& redis, const acquirable& a
 }
 
 // Scenario 2.
-std::string crash_after_first_command(tranca::managed::client& redis, const acquirable& a) {
+std::string crash_after_first_command(connection& redis, const acquirable& a) {
     crash_after_first_write(redis, a);
     const auto ttl = redis.command("PTTL", "lock:demo").integer();
     if (ttl == -2) throw std::runtime_error{"client A did not get the lock"};
@@ -153,8 +195,8 @@ private:
         static_cast<state*>(::mmap(nullptr, sizeof(state), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
 };
 
-// Scenarios 3 and 8.
-std::string pause_before_writing(tranca::managed::client& redis, const auto& a, const auto& b) {
+// Scenarios 3 and 10.
+std::string pause_before_writing(connection& redis, const auto& a, const auto& b) {
     const storage ledger;
     const auto work = [&] {
         const auto held = a.acquire();
@@ -169,7 +211,7 @@ std::string pause_before_writing(tranca::managed::client& redis, const auto& a, 
 }
 
 // Scenario 3, for a value in the same Redis as the lock.
-std::string pause_before_committing(tranca::managed::client& redis, const px_lock& a, const px_lock& b) {
+std::string pause_before_committing(connection& redis, const px_lock& a, const px_lock& b) {
     const auto work = [&] {
         auto held = a.acquire();
         stop_here();
@@ -229,30 +271,48 @@ std::string transfer_under_multi_lock(connection& redis) {
     });
 }
 
+// Scenario 5. A takes each account before it has released the other.
+std::string overlap_single_locks(connection& redis, const acquirable& lock_of_b) {
+    guard held_by_a;
+    for (int turn = 0; turn < 100; ++turn) {
+        held_by_a = px_lock{redis, turn % 2 == 0 ? "alice" : "bob", {long_ttl}}.acquire();
+        if (!lock_of_b.try_acquire().empty()) return "ok    B gets its account when A has the other";
+    }
+    return "FAILS B never finds both accounts free";
+}
+
 std::string count_holders(bool a, bool b) {
     if (!a && !b) throw std::runtime_error{"no client got the permit"};
     return a && b ? "FAILS 2 holders of 1 permit" : "ok    1 holder";
 }
 
-// Scenario 5. Both clocks stand still, so a busy machine cannot change their difference.
+// Scenarios 6 and 9. Both clocks stand still, so a busy machine cannot change their difference.
 template <class Semaphore>
-std::string slow_clock(connection& redis) {
+std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
     const auto now = system_clock::now();
     const auto a = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now; }}}.try_acquire();
-    const auto b = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now - 10ms; }}}.try_acquire();
+    const auto b = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now + skew; }}}.try_acquire();
     return count_holders(!!a, !!b);
 }
 
-// Scenario 6. `enter_a` stops the process in the middle of its acquire.
-std::string pause_while_entering(tranca::managed::client& redis, const auto& enter_a, const auto& b) {
+// Scenario 9. An atomic_semaphore reads only the clock of the server.
+std::string server_clock(connection& redis) {
+    const atomic_semaphore permits{redis, "demo", 1, {long_ttl}};
+    const auto a = permits.try_acquire();
+    const auto b = permits.try_acquire();
+    return count_holders(!!a, !!b);
+}
+
+// Scenario 7. `enter_a` stops the process in the middle of its acquire.
+std::string pause_while_entering(connection& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
     const auto held = b.try_acquire();
     const bool a_got_in = process.resume();
     return count_holders(a_got_in, !!held);
 }
 
-// Scenario 7.
-std::string crash_while_entering(tranca::managed::client& redis, const acquirable& permits) {
+// Scenario 8.
+std::string crash_while_entering(connection& redis, const acquirable& permits) {
     crash_after_first_write(redis, permits);
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
 }
@@ -260,64 +320,68 @@ std::string crash_while_entering(tranca::managed::client& redis, const acquirabl
 }  // namespace
 
 int main() try {
-    const tranca::managed::testing::temporary_redis server;
-    tranca::managed::client redis{server.url() + "?command_timeout=60s"};
-    connection core{{.unix_socket = redis.where().path, .command_timeout = 60s}};
+    const temporary_redis server;
+    connection redis{{.unix_socket = server.socket(), .command_timeout = 60s}};
     const auto show = [&](const char* name, const std::string& result) {
         std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
         redis.command("FLUSHALL");
     };
 
     std::cout << "1. A is killed while it holds the lock. B tries one second later.\n";
-    const naive_lock naive{core, "demo"};
-    const timeout_lock short_timeout{core, "demo", {.ttl = short_ttl}};
-    const timeout_lock long_timeout{core, "demo", {.ttl = long_ttl}};
+    const naive_lock naive{redis, "demo"};
+    const timeout_lock short_timeout{redis, "demo", {.ttl = short_ttl}};
+    const timeout_lock long_timeout{redis, "demo", {.ttl = long_ttl}};
     show("naive_lock", crash_while_holding(redis, naive, naive));
     show("timeout_lock", crash_while_holding(redis, short_timeout, long_timeout));
 
     std::cout << "2. A is killed after the first command of its acquire.\n";
-    const px_lock long_px{core, "demo", {.ttl = long_ttl}};
+    const px_lock long_px{redis, "demo", {.ttl = long_ttl}};
     show("timeout_lock", crash_after_first_command(redis, long_timeout));
     show("px_lock", crash_after_first_command(redis, long_px));
 
     std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
-    show("px_lock", pause_before_writing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
-    show("px_lock + commit()", pause_before_committing(redis, px_lock{core, "demo", {.ttl = short_ttl}}, long_px));
+    show("px_lock", pause_before_writing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
+    show("px_lock + commit()", pause_before_committing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
     show("fenced_lock",
-         pause_before_writing(redis, fenced_lock{core, "demo", {short_ttl}}, fenced_lock{core, "demo", {long_ttl}}));
+         pause_before_writing(redis, fenced_lock{redis, "demo", {short_ttl}}, fenced_lock{redis, "demo", {long_ttl}}));
 
     std::cout << "4. A and B lock two accounts in opposite order, and each makes a transfer.\n";
-    show("two px_locks", transfer_under_px_locks(core));
-    show("multi_lock", transfer_under_multi_lock(core));
+    show("two px_locks", transfer_under_px_locks(redis));
+    show("multi_lock", transfer_under_multi_lock(redis));
 
-    std::cout << "5. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
-    show("clock_semaphore", slow_clock<clock_semaphore>(core));
-    show("fair_semaphore", slow_clock<fair_semaphore>(core));
+    std::cout << "5. A always holds one of two accounts, and alternates between them. B tries 100 times.\n";
+    show("multi_lock", overlap_single_locks(redis, multi_lock{redis, {"alice", "bob"}, {long_ttl}}));
+    show("px_lock", overlap_single_locks(redis, px_lock{redis, "alice", {long_ttl}}));
 
-    std::cout << "6. A and B race for the last permit. B overtakes A between two commands.\n";
+    std::cout << "6. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
+    show("clock_semaphore", skewed_clock<clock_semaphore>(redis, -10ms));
+    show("fair_semaphore", skewed_clock<fair_semaphore>(redis, -10ms));
+
+    std::cout << "7. A and B race for the last permit. B overtakes A between two commands.\n";
     const auto enter_fair = [&] {
-        return fair_semaphore{core, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
+        return fair_semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
     const auto enter_guarded = [&] {
         const semaphore_options options{.ttl = long_ttl, .now = stop_before_ranking(redis)};
-        return guarded_semaphore{core, "demo", 1, options, {.ttl = long_ttl}}.acquire();
+        return guarded_semaphore{redis, "demo", 1, options, {.ttl = long_ttl}}.acquire();
     };
-    const fair_semaphore fair{core, "demo", 1, {.ttl = long_ttl}};
-    const guarded_semaphore guarded{core, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl, .wait = 100ms}};
+    const fair_semaphore fair{redis, "demo", 1, {.ttl = long_ttl}};
+    const guarded_semaphore guarded{redis, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl, .wait = 100ms}};
     show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
     show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
-    std::cout << "7. A is killed while it acquires one of five permits. Then B tries.\n";
-    show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{core, "demo", 5, {long_ttl}, {long_ttl}}));
-    show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{core, "demo", 5, {long_ttl}}));
+    std::cout << "8. A is killed while it acquires one of five permits. Then B tries.\n";
+    show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{redis, "demo", 5, {long_ttl}, {long_ttl}}));
+    show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{redis, "demo", 5, {long_ttl}}));
 
-    std::cout << "8. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
-    const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{core, "demo", 1, {ttl}}; };
-    const auto numbered = [&](tranca::timespan ttl) {
-        return tranca::managed::semaphore{redis, "demo", 1, {.ttl = ttl, .numbered = true}};
-    };
+    std::cout << "9. A holds the only permit. B tries with a clock that is fast by more than the TTL.\n";
+    show("guarded_semaphore", skewed_clock<guarded_semaphore>(redis, long_ttl + 1s));
+    show("atomic_semaphore", server_clock(redis));
+
+    std::cout << "10. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
+    const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
-    show("managed::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
+    std::cout << "   A permit needs a fencing token for that, which only a numbered managed::semaphore has.\n";
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';
