@@ -4,11 +4,10 @@
 
 #include <stdexcept>
 
-#include <tranca/managed/testing.hpp>
-
 #include "support/deadline.hpp"
 #include "support/market.hpp"
 #include "support/raw_hiredis.hpp"
+#include "support/redis_server.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {
@@ -45,7 +44,7 @@ protected:
     }
 
 private:
-    testing::temporary_redis server_;
+    testing::redis_server server_;
 };
 
 TEST_F(Workload, CyclesDetectMutualExclusionViolation) {
@@ -85,7 +84,7 @@ protected:
         EXPECT_THAT([this] { audit(); }, ThrowsMessage<std::runtime_error>(HasSubstr(text)));
     }
 
-    testing::temporary_redis server_;
+    testing::redis_server server_;
     tranca::connection_options where_ =
         tranca::connection_options::parse(server_.url() + "?command_timeout=30s&connect_timeout=30s");
     tranca::connection redis_{where_};

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""program_test.py PROGRAM: tests tranca_bench end to end, with runs that are too short to measure anything."""
+"""program_test.py PROGRAM: tests tranca_bench or tranca_bench_core end to end, with runs that are too short to measure anything."""
 
 import json
 import os
@@ -19,6 +19,9 @@ from results import BASELINE, load, undisturbed
 
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
+HAS_MANAGED = Path(PROGRAM).name == "tranca_bench"
+OURS = "tranca" if HAS_MANAGED else "tranca_px_lock"  # The library that every workload with a lock runs.
+needs_managed = unittest.skipUnless(HAS_MANAGED, "the workload is one of the managed locks")
 TAKE_OVER_THE_LOCKS = "for _, key in ipairs(redis.call('KEYS', 'lock:*:0')) do redis.call('SET', key, 'another') end"
 
 
@@ -62,7 +65,7 @@ class WholeSuite(unittest.TestCase):
         for workload, libraries in self.results.items():
             if workload.startswith("async_waiters"):
                 continue
-            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca"}
+            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca" if workload.startswith("core") else OURS}
             self.assertLessEqual(expected, libraries.keys())
 
     def test_core_primitives_send_as_many_commands_as_their_baselines(self):
@@ -82,22 +85,26 @@ class WholeSuite(unittest.TestCase):
         baseline = self.results["uncontended_mutex"][BASELINE]
         self.assertEqual((baseline["socket_reads"], baseline["commands"], baseline["connections"]), (2, 4, 1))
         self.assertEqual(self.results["separate_locks_512"][BASELINE]["connections"], 512)
+
+    @needs_managed
+    def test_each_waiter_of_the_baseline_has_a_connection(self):
         self.assertEqual(self.results["hand_over_1000_locks"][BASELINE]["connections"], 1001)
 
     def test_relay_adds_a_millisecond_to_each_round_trip(self):
-        for library in BASELINE, "tranca":
+        for library in BASELINE, OURS:
             self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
     def test_read_modify_write_takes_the_fewest_round_trips(self):
-        for library, round_trips in (BASELINE, 2), ("tranca_px_lock", 2), ("tranca", 3):
+        for library, round_trips in (BASELINE, 2), ("tranca_px_lock", 2), (OURS, 3 if HAS_MANAGED else 2):
             self.assertEqual(round(self.results["read_modify_write_1"][library]["socket_reads"]), round_trips)
 
     def test_threads_of_a_hot_lock_share_their_connection_and_report_their_waits(self):
         self.assertLessEqual(self.results["hot_lock_1x256"]["tranca_px_lock"]["connections"], 16)
         report = summarize(self.addCleanup, json.loads(self.path.read_text()))
-        for row in "1 x 256, px_lock", "4 x 16, managed::mutex", "64 x 1, px_lock, polling every 5 ms":
+        for row in "1 x 256, px_lock", "4 x 16, managed::mutex" if HAS_MANAGED else "4 x 16, px_lock", "64 x 1, px_lock, polling every 5 ms":
             self.assertRegex(report, row + r"[ *]+\d+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
 
+    @needs_managed
     def test_permits_are_held_for_5_ms(self):
         self.assertGreater(self.results["contended_semaphore_5ms"]["tranca"]["real_time"], 1000)
 
@@ -174,6 +181,7 @@ class ExternalServer(unittest.TestCase):
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
+    @needs_managed
     def test_server_crash_aborts_a_blocked_acquire(self):
         suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
         # The server must die during a wait, because a release would be retried for a minute.
@@ -183,6 +191,7 @@ class ExternalServer(unittest.TestCase):
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
+    @needs_managed
     def test_violated_invariant_in_tranca_aborts_the_run(self):
         suite = self.start_long_run("^hand_over_1000_locks/tranca/", "--benchmark_repetitions=100")
         deadline = time.monotonic() + 300
@@ -193,7 +202,7 @@ class ExternalServer(unittest.TestCase):
         self.assertIn("invariant violated", suite.stderr.read())
 
     def test_failure_to_read_the_counters_aborts_the_run(self):
-        suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_repetitions=10000")
+        suite = self.start_long_run(f"uncontended_mutex/{OURS}/", "--benchmark_repetitions=10000")
         self.redis("ACL", "SETUSER", "default", "-info")
         self.assertEqual(suite.wait(60), 1)
 
