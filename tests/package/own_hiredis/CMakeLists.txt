@@ -16,5 +16,11 @@ target_compile_definitions(fmt INTERFACE FMT_HEADER_ONLY) # Linking fails unless
 add_compile_options(-Werror=padded)
 add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 
-add_executable(consumer ../managed/find_package/main.cpp)
-target_link_libraries(consumer PRIVATE tranca::managed hiredis::hiredis)
+if(TRANCA_BUILD_MANAGED)
+  add_executable(consumer ../managed/find_package/main.cpp)
+  target_link_libraries(consumer PRIVATE tranca::managed hiredis::hiredis)
+else()
+  add_executable(consumer ../core_only/main.cpp)
+  set_target_properties(consumer PROPERTIES CXX_STANDARD 17)
+  target_link_libraries(consumer PRIVATE tranca::tranca hiredis::hiredis)
+endif()
