@@ -1,208 +1,35 @@
-// Smoke tests for all platforms that depend only on the library. The `scenarios` script starts a server and runs them.
+// Smoke tests of the core for all platforms. The `scenarios` script starts a server and runs them.
 //
 //     portable_program URL SCENARIO
-#ifdef _WIN32
-#include <winsock2.h>
-#else
-#include <poll.h>
-#endif
-
-#include <cstdlib>
+//     portable_program --list
+#include <atomic>
 #include <future>
-#include <iostream>
-#include <map>
 #include <stdexcept>
-#include <thread>
+#include <vector>
 
-#include <tranca/managed.hpp>
 #include <tranca/tranca.hpp>
 
-#define REQUIRE(...) require(static_cast<bool>(__VA_ARGS__), #__VA_ARGS__, __LINE__)
+#include "scenario.hpp"
 
+namespace portability {
 namespace {
 
-using namespace std::chrono_literals;
-using tranca::managed::client;
-using tranca::managed::guard;
-using tranca::managed::mutex;
-using steady = std::chrono::steady_clock;
+tranca::connection patient_connection() { return tranca::connection{url + "?connect_timeout=20s&command_timeout=20s"}; }
 
-constexpr auto generous_timeout = 20s;
-
-// With this TTL a waiter retries only after 3 s, and nothing expires during a scenario.
-constexpr auto long_ttl = 60s;
-
-std::string url;
-
-void require(bool holds, const char* condition, int line) {
-    if (holds) return;
-    std::cerr << "line " << line << ": " << condition << std::endl;
-    std::_Exit(1);  // other threads may be blocked forever
-}
-
-bool eventually(const auto& condition) {
-    for (const auto deadline = steady::now() + generous_timeout; !condition(); std::this_thread::sleep_for(2ms))
-        if (steady::now() > deadline) return false;
-    return true;
-}
-
-bool is_held(const guard& held) { return static_cast<bool>(held); }
-
-bool is_taken(client& redis) { return redis.command("EXISTS", "lock:thing").integer() == 1; }
-
-bool has_waiter(client& redis) { return redis.command("KEYS", "*thing*queue").size() == 1; }
-
-// Once a waiter has subscribed, its ticket ends with the name of its channel.
-bool has_subscribed_waiter(client& redis) {
-    const auto channels = redis.command("PUBSUB", "CHANNELS");
-    const auto keys = redis.command("KEYS", "*thing*tickets");
-    if (channels.size() != 1 || keys.size() != 1) return false;
-    const auto tickets = redis.command("HVALS", keys[0].text());
-    return tickets.size() == 1 && tickets[0].text().ends_with(channels[0].text());
-}
-
-bool is_readable(int descriptor, std::chrono::milliseconds limit) {
-#ifdef _WIN32
-    WSAPOLLFD entry{static_cast<SOCKET>(descriptor), POLLRDNORM, 0};
-    return ::WSAPoll(&entry, 1, static_cast<int>(limit.count())) == 1;
-#else
-    pollfd entry{descriptor, POLLIN, 0};
-    return ::poll(&entry, 1, static_cast<int>(limit.count())) == 1;
-#endif
-}
-
-std::future<guard> wait_in_thread(const client& redis, std::stop_token stop = {}) {
-    return std::async(std::launch::async, [lock = mutex{redis, "thing", {long_ttl}}, stop] {
-        return lock.try_acquire_for(generous_timeout, stop);
-    });
-}
-
-// Two processes run this scenario until the lock has passed between them 100 times.
-void exclusion() {
-    client redis{url};
-    const mutex lock{redis, "thing", {long_ttl}};
-    const auto own_number = std::to_string(redis.command("INCR", "processes").integer());
-    const auto deadline = steady::now() + 2 * generous_timeout;
-    for (std::int64_t changes = 0; changes < 100;) {
-        REQUIRE(steady::now() < deadline);
-        const guard held = lock.acquire();
-        REQUIRE(redis.command("INCR", "inside").integer() == 1);
-        const auto last_fence = redis.command("GETSET", "fence", std::to_string(held.fence().value()));
-        REQUIRE(last_fence.is_nil() || std::stoull(std::string{last_fence.text()}) < held.fence());
-        const auto last_holder = redis.command("GETSET", "holder", own_number);
-        const bool has_changed = !last_holder.is_nil() && last_holder.text() != own_number;
-        changes = redis.command("INCRBY", "changes", has_changed ? 1 : 0).integer();
-        REQUIRE(redis.command("DECR", "inside").integer() == 0);
-    }
-}
-
-void notification() {
-    client redis{url}, other{url};
-    guard held = mutex{redis, "thing", {long_ttl}}.acquire();
-    auto waiter = wait_in_thread(other);
-    REQUIRE(eventually([&] { return has_subscribed_waiter(redis); }));
-    REQUIRE(waiter.wait_for(0ms) == std::future_status::timeout);
-    held.release();
-    REQUIRE(waiter.wait_for(1'500ms) == std::future_status::ready);
-    REQUIRE(is_held(waiter.get()));
-    REQUIRE(redis.command("INFO", "commandstats").text().find("cmdstat_publish") != std::string::npos);
-}
-
-void deadline() {
-    client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
-    const auto start = steady::now();
-    REQUIRE(!is_held(mutex(other, "thing").try_acquire_for(300ms)));
-    REQUIRE(steady::now() - start >= 300ms && steady::now() - start < 2'500ms);
-}
-
-void renewal() {
-    client redis{url};
-    guard held = mutex{redis, "thing", {.ttl = 1'500ms}}.acquire();
-    const auto first_end = held.safe_until();
-    REQUIRE(eventually([&] { return !held || steady::now() > first_end + 1s; }));
-    REQUIRE(held && is_taken(redis));
-    REQUIRE(held.release() == tranca::release_result::released);
-}
-
-void loss() {
-    client redis{url};
-    const guard deleted = mutex{redis, "thing", {.ttl = 60s, .renew_every = 100ms}}.acquire();
-    redis.command("DEL", "lock:thing");
-    REQUIRE(eventually([&] { return deleted.lost().stop_requested(); }) && !deleted);
-
-    // The holder must learn that its lease is lost before the key expires on the server.
-    const guard expiring = mutex{redis, "thing", {.ttl = 3s, .margin = 2s, .renew_every = 0s}}.acquire();
-    REQUIRE(eventually([&] { return expiring.lost().stop_requested(); }) && !expiring);
-    REQUIRE(is_taken(redis));
-}
-
-// The `scenarios` script restarts the server without its data.
-void restart() {
-    client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {.ttl = 60s, .renew_every = 100ms}}.acquire();
-    auto waiter = wait_in_thread(other);
-    REQUIRE(eventually([&] { return has_waiter(redis); }));
+tranca::errc error_of(const auto& call) {
     try {
-        redis.command("SHUTDOWN", "NOSAVE");
-        REQUIRE(false);
+        static_cast<void>(call());
     } catch (const tranca::error& failure) {
-        REQUIRE(failure.code() == tranca::errc::connection_lost);
+        std::cout << failure.what() << '\n';
+        return static_cast<tranca::errc>(failure.code().value());
     }
-    const guard next = waiter.get();
-    REQUIRE(next && next.fence() > held.fence());
-    REQUIRE(eventually([&] { return held.lost().stop_requested(); }));
-}
-
-void stop_token() {
-    client redis{url}, other{url};
-    const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
-    std::stop_source stop;
-    auto waiter = wait_in_thread(other, stop.get_token());
-    REQUIRE(eventually([&] { return has_waiter(redis); }));
-    stop.request_stop();
-    REQUIRE(waiter.wait_for(1'500ms) == std::future_status::ready && !is_held(waiter.get()));
-    REQUIRE(eventually([&] { return !has_waiter(redis); }));
-}
-
-// Exercises the platform's wait primitive, on which threads sleep while the I/O thread polls.
-void threads() {
-    client redis{url};
-    const tranca::managed::semaphore permit{redis, "thing", 1};
-    std::vector<std::jthread> workers;
-    for (int i = 0; i < 4; ++i)
-        workers.emplace_back([&] {
-            for (int round = 0; round < 25; ++round) {
-                const guard held = permit.try_acquire_for(generous_timeout);
-                REQUIRE(held && redis.command("INCR", "inside").integer() == 1);
-                redis.command("DECR", "inside");
-            }
-        });
-}
-
-void async() {
-    client redis{url}, other{url};
-    guard held = mutex{redis, "thing", {long_ttl}}.acquire();
-    tranca::managed::async::event_queue events;
-    tranca::managed::async::guard granted;
-    tranca::managed::async::acquire(
-        mutex{other, "thing"}, generous_timeout, events.executor(),
-        [&](std::exception_ptr, tranca::managed::async::guard result) { granted = std::move(result); });
-    REQUIRE(eventually([&] { return has_waiter(redis); }));
-    REQUIRE(!is_readable(events.descriptor(), 0ms));
-    held.release();
-    REQUIRE(is_readable(events.descriptor(), generous_timeout) && events.run() == 1 && granted);
-    REQUIRE(!is_readable(events.descriptor(), 0ms));
-    granted.release();
-    REQUIRE(eventually([&] { return !is_taken(redis); }));
+    throw std::runtime_error{"a call that had to fail has succeeded"};
 }
 
 void core_locks() {
     using namespace tranca;
-    const auto where = tranca::managed::endpoint::parse(url);
-    connection redis{
-        {.host = where.host, .port = where.port, .unix_socket = where.path, .command_timeout = generous_timeout}};
-    const auto check = [](const acquirable& lock) {
+    const auto redis = patient_connection();
+    const auto check = [](const tranca::acquirable& lock) {
         auto held = lock.try_acquire();
         REQUIRE(held && held.extend() && lock.try_acquire_for(20ms).empty());
         REQUIRE(held.release() == tranca::release_result::released && !lock.try_acquire().empty());
@@ -218,64 +45,121 @@ void core_locks() {
     check(multi_lock{redis, {"9", "10"}});
 }
 
-// After the next two scenarios, the script checks that the process exited cleanly and released the lock.
-void hold_until_exit() {
-    static client redis{url};
-    static const guard held = mutex{redis, "thing", {long_ttl}}.acquire();
-    REQUIRE(is_taken(redis));
+// Two processes run this scenario until the lock has passed between them 20 times.
+void core_exclusion() {
+    const auto redis = patient_connection();
+    const tranca::fenced_lock lock{redis, "thing", {long_ttl}};
+    const auto own_number = redis.command("INCR", "processes").integer();
+    const auto take_turn = [&] {
+        const auto held = lock.acquire();
+        REQUIRE(redis.command("INCR", "inside").integer() == 1);
+        const auto last_fence = redis.command("GETSET", "fence", held.fence().value()).integer_or(0);
+        REQUIRE(static_cast<std::uint64_t>(last_fence) < held.fence());
+        const bool has_changed = redis.command("GETSET", "holder", own_number).integer_or(own_number) != own_number;
+        const auto changes = redis.command("INCRBY", "changes", has_changed ? 1 : 0).integer();
+        REQUIRE(redis.command("DECR", "inside").integer() == 0);
+        return changes >= 20;
+    };
+    REQUIRE(eventually(take_turn));
 }
 
-void exit_during_work() {
-    hold_until_exit();
-    static client redis{url};
-    static const mutex lock{redis, "other"};
-    static std::atomic<int> cycles{0};
-    std::thread{[] {
-        try {
-            for (;; ++cycles)
-                const guard held = lock.acquire();
-        } catch (const tranca::error& failure) {
-            REQUIRE(failure.code() == tranca::errc::stopped);
-        }
-    }}.detach();
-    REQUIRE(eventually([] { return cycles > 10; }));
-    std::exit(0);
+void core_deadline() {
+    const tranca::px_lock lock{patient_connection(), "thing", {long_ttl}};
+    const auto held = lock.acquire();
+    const auto start = steady::now();
+    REQUIRE(lock.try_acquire_for(300ms).empty());
+    REQUIRE(steady::now() - start >= 300ms && steady::now() - start < generous_timeout);
+}
+
+// The server holds the acquire back for longer than the default timeout, and must not keep the lock that it then
+// grants.
+void core_timeout() {
+    const auto admin = patient_connection();
+    const tranca::px_lock lock{tranca::connection{url}, "thing", {long_ttl}};
+    lock.acquire().release();
+    admin.command("CLIENT", "PAUSE", 60'000, "WRITE");
+    const auto start = steady::now();
+    REQUIRE(error_of([&] { return lock.try_acquire(); }) == tranca::errc::timeout);
+    REQUIRE(steady::now() - start >= 2s && steady::now() - start < generous_timeout);
+    admin.command("CLIENT", "UNPAUSE");
+    REQUIRE(!lock.try_acquire_for(generous_timeout).empty());
+}
+
+// The `scenarios` script restarts the server without its data.
+void core_restart() {
+    const auto redis = patient_connection();
+    auto held = tranca::px_lock{redis, "thing", {long_ttl}}.acquire();
+    redis.command("CONFIG", "RESETSTAT");
+    auto waiter = std::async(std::launch::async, [] {
+        return tranca::px_lock{patient_connection(), "thing", {long_ttl}}.try_acquire_for(generous_timeout);
+    });
+    const auto has_polled_twice = [&] {
+        const auto calls = redis.command("INFO", "commandstats").text();
+        return calls.find("cmdstat_set:") != std::string::npos &&
+               calls.find("cmdstat_set:calls=1,") == std::string::npos;
+    };
+    REQUIRE(eventually(has_polled_twice));
+    REQUIRE(error_of([&] { return redis.command("SHUTDOWN", "NOSAVE"); }) == tranca::errc::connection_lost);
+    const auto next = waiter.get();
+    REQUIRE(next && !held.extend());
+}
+
+void core_renewal() {
+    const auto redis = patient_connection();
+    std::atomic<bool> is_lost{false};
+    const tranca::renewing_guard held{tranca::px_lock{redis, "thing", {3s}}.acquire(),
+                                      {.on_lost = [&](const tranca::error&) { is_lost = true; }}};
+    const auto first_end = held.safe_until();
+    REQUIRE(eventually([&] { return !held || steady::now() > first_end + 1s; }));
+    REQUIRE(held && !is_lost && redis.command("DEL", "lock:thing").integer() == 1);
+    REQUIRE(eventually([&] { return is_lost.load(); }) && !held);
+}
+
+// The threads wait in the connection's queue. They poll so rarely that only a release can wake them in time.
+void core_threads() {
+    const auto redis = patient_connection();
+    const tranca::px_lock lock{redis, "thing", {.ttl = long_ttl, .poll = 500ms, .max_poll = 500ms}};
+    std::vector<std::future<void>> workers;  // Their destructors wait.
+    for (int i = 0; i < 64; ++i)
+        workers.push_back(std::async(std::launch::async, [&] {
+            for (int round = 0; round < 4; ++round) {
+                const auto held = lock.try_acquire_for(generous_timeout);
+                REQUIRE(held && redis.command("INCR", "inside").integer() == 1);
+                redis.command("DECR", "inside");
+            }
+        }));
 }
 
 // The server is down, and the refused connection must not be reported as a timeout.
-void refused() {
-    try {
-        client{url + "?connect_timeout=15s&command_timeout=15s"}.command("PING");
-        REQUIRE(false);
-    } catch (const tranca::error& failure) {
-        std::cout << failure.what() << '\n';
-        REQUIRE(failure.code() == tranca::errc::connect_failed);
-        REQUIRE(std::string_view{failure.what()}.find("timed out") == std::string_view::npos);
-    }
+void core_refused() {
+    const auto start = steady::now();
+    REQUIRE(error_of([] { return patient_connection().command("PING"); }) == tranca::errc::connect_failed);
+    REQUIRE(steady::now() - start < generous_timeout);
+}
+
+scenario_table all_scenarios() {
+    scenario_table table{{"core_locks", core_locks},       {"core_exclusion", core_exclusion},
+                         {"core_deadline", core_deadline}, {"core_timeout", core_timeout},
+                         {"core_restart", core_restart},   {"core_renewal", core_renewal},
+                         {"core_threads", core_threads},   {"core_refused", core_refused}};
+#ifdef TRANCA_TEST_MANAGED
+    table.merge(managed_scenarios());
+#endif
+    return table;
 }
 
 }  // namespace
-
-// exit_during_work() leaks on purpose, and leaves a thread behind.
-extern "C" int __lsan_is_turned_off() { return 1; }
-extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }
+}  // namespace portability
 
 int main(int argc, char** argv) try {
-    const std::map<std::string, void (*)()> scenarios{{"exclusion", exclusion},
-                                                      {"notification", notification},
-                                                      {"deadline", deadline},
-                                                      {"renewal", renewal},
-                                                      {"loss", loss},
-                                                      {"restart", restart},
-                                                      {"stop_token", stop_token},
-                                                      {"threads", threads},
-                                                      {"async", async},
-                                                      {"core_locks", core_locks},
-                                                      {"exit", hold_until_exit},
-                                                      {"exit_during_work", exit_during_work},
-                                                      {"refused", refused}};
+    const auto scenarios = portability::all_scenarios();
+    if (argc == 2 && argv[1] == std::string{"--list"}) {
+        for (const auto& entry : scenarios)
+            std::cout << entry.first << '\n';
+        return 0;
+    }
     if (argc != 3) throw std::invalid_argument{"usage: portable_program URL SCENARIO"};
-    url = argv[1];
+    portability::url = argv[1];
     scenarios.at(argv[2])();
     return 0;
 } catch (const std::exception& failure) {
