@@ -1,4 +1,5 @@
-# Runs the merge gate (.ci/run) on Linux, and builds on macOS. nightly.yml runs the extended suite.
+# Runs the merge gate (.ci/run) and the two commands of the README on Linux, and builds on macOS.
+# nightly.yml runs the extended suite.
 name: CI
 
 on:
@@ -14,7 +15,22 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  ci:
+  format:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    container: debian:12
+    steps:
+      - name: Install git for the checkout
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v7
+      - run: .ci/run format
+
+  gate:
+    needs: format
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [tests, lua, shell, tidy, asan, tsan, hiredis1]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
@@ -27,20 +43,35 @@ jobs:
     steps:
       - name: Install git for the checkout
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
-      - run: .ci/run
+      - uses: actions/checkout@v7
+      - run: .ci/run ${{ matrix.stage }}
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
-          name: logs
+          name: logs-${{ matrix.stage }}
           path: build/ci/*.log
 
+  commands:
+    needs: format
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [tests/run, bench/run]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - run: ${{ matrix.command }}
+      - name: Run it again
+        run: ${{ matrix.command }}
+
   macos:
+    needs: format
     runs-on: macos-15
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: brew install ninja hiredis fmt redis google-benchmark
       - name: Run the scenarios
         run: tests/run

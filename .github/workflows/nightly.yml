@@ -20,7 +20,7 @@ jobs:
     steps:
       - name: Install git for the checkout
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Install micromamba, which fetches the other servers and Conan
         uses: mamba-org/setup-micromamba@v2
         with:
@@ -35,7 +35,7 @@ jobs:
       - run: tests/run-extended
       - name: Keep the logs and the inputs that reproduce a failure
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs
           path: |
