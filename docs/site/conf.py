@@ -48,6 +48,7 @@ def adapt_markdown(_app, page, source):
         return f"{{download}}`{label.replace('`', '')} <{path}>`" if target.is_file() else label
 
     text = source[0].replace("```mermaid", "```{mermaid}")
+    text = text.replace("[API reference](../include/tranca)", "[API reference](site/api.rst)")
     text = re.sub(r"(?<!!)\[([^][]+)\]\((\.\./[^)#]*)[^)]*\)", link, text)
     source[0] = text + navigation(text) if page == "index" else text
 
