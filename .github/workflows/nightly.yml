@@ -22,7 +22,7 @@ jobs:
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v7
       - name: Install micromamba, which fetches the other servers and Conan
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Install redis-plus-plus, which Debian does not package
