@@ -4,10 +4,14 @@ tranca_add_tests(core_test *_test.cpp CORE 20 BY_FILE)
 tranca_add_tests(core_cxx17_test contract/*.cpp CORE 17 HEADER_ONLY BY_FILE)
 
 # The core is also tested on machines without fmt, which only tranca/fmt.hpp needs.
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
 if(TARGET fmt::fmt)
   target_link_libraries(core_test PRIVATE fmt::fmt)
 else()
   set_source_files_properties(fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
+  set_tests_properties(core.fmt_test PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
 endif()
 
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
