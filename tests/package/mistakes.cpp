@@ -1,8 +1,8 @@
 // Common mistakes that must not compile, or at least get a warning. check_mistakes verifies the expected messages.
 #include <tranca/tranca.hpp>
 
-// Expects: warning: .*use detach
+// Diagnostic: warning: .*use detach
 std::string take(const tranca::px_lock& lock) { return lock.acquire().owner_token(); }
 
-// Expects: error: .*a semaphore has several holders
+// Diagnostic: error: .*a semaphore has several holders
 void adapt(const tranca::atomic_semaphore& permits) { const tranca::lockable adapter{permits}; }

@@ -4,13 +4,13 @@
 #include <tranca/managed.hpp>
 
 void work(const tranca::managed::client& redis, const tranca::managed::mutex& lock) {
-    // Expects: give the guard a name
+    // Diagnostic: give the guard a name
     if (lock.try_acquire()) return;
-    // Expects: Wrap the lock in a lockable
+    // Diagnostic: Wrap the lock in a lockable
     const std::lock_guard held{lock};
-    // Expects: error: .*write .ttl = 10s
+    // Diagnostic: error: .*write .ttl = 10s
     const tranca::managed::mutex other{redis, "other", {.ttl = 10}};
-    // Expects: give the client a name
+    // Diagnostic: give the client a name
     const tranca::managed::mutex orphan{tranca::managed::client{"redis://localhost"}, "orphan"};
 }
 
@@ -18,7 +18,7 @@ void work(const tranca::managed::client& redis, const tranca::managed::mutex& lo
 #include <tranca/managed/asio.hpp>
 
 void wait(const tranca::managed::mutex& lock) {
-    // Expects: error: .*write asio::bind_executor
+    // Diagnostic: error: .*write asio::bind_executor
     tranca::managed::async_acquire(lock, std::chrono::seconds{5},
                                    [](std::exception_ptr, tranca::managed::async::guard) {});
 }
