@@ -30,6 +30,12 @@ protected:
         waits.push_back(start([this, wanted] { return !wanted.try_acquire_for(1h, stop).empty(); }));
     }
 
+    [[nodiscard]] px_lock rarely_polled(const std::string& name) const {
+        lock_options options{1min};
+        options.poll = options.max_poll = 1min;
+        return px_lock{redis, name, options};
+    }
+
     stop_flag stop;
     std::vector<std::future<bool>> waits;
 };
@@ -51,9 +57,7 @@ TEST_P(Waiting, ThreadsAreServedInOrderAndPollAsOne) {
 }
 
 TEST_P(Waiting, ThreadIsWokenByAReleaseOrCommitOfItsConnection) {
-    lock_options rarely{1min};
-    rarely.poll = rarely.max_poll = 1min;
-    const px_lock lazy{redis, "lazy", rarely};
+    const auto lazy = rarely_polled("lazy");
     const std::vector<std::function<void(guard&)>> ways{[](guard& held) { held.release(); },
                                                         [&](guard& held) { lazy.release(held.detach()); },
                                                         [](guard& held) {
@@ -85,9 +89,7 @@ TEST_P(Waiting, ThreadsThatLoopLeaveTurnsToAnotherConnection) {
 }
 
 TEST_P(Waiting, ParkedThreadMakesAnAttemptAtItsDeadline) {
-    lock_options rarely{1min};
-    rarely.poll = rarely.max_poll = 1min;
-    const px_lock lazy{redis, "thing", rarely};
+    const auto lazy = rarely_polled("thing");
     start_waiting(lazy);
     proxy.forget_commands();
     EXPECT_TRUE(takes_between(300ms, 500ms, [&] { EXPECT_TRUE(lazy.try_acquire_for(300ms).empty()); }));
@@ -127,12 +129,14 @@ TEST_P(Waiting, ParkedThreadsEndAtAPermanentError) {
         EXPECT_TRUE(fails_with(errc::no_permission, [&] { return each.get(); }));
 }
 
-// The table of blocking times allows two requests that time out after the deadline, and a wait for a context for each.
+// The table of blocking times allows two requests that time out after the deadline. It does not limit the wait for a
+// context, so the first thread must not poll.
 TEST_P(WaitingWithReconnect, ParkedThreadThrowsSoonAfterItsDeadlineIfRedisIsSilent) {
-    start_waiting(lock);
-    auto parked = start([&] { return lock.try_acquire_for(500ms); });
+    const auto lazy = rarely_polled("thing");
+    start_waiting(lazy);
+    auto parked = start([&] { return lazy.try_acquire_for(500ms); });
     const auto stall = frozen(server);
-    EXPECT_EQ(parked.wait_for(500ms + 5 * timeout), std::future_status::ready);
+    EXPECT_EQ(parked.wait_for(500ms + 2 * timeout + 200ms), std::future_status::ready);
     EXPECT_TRUE(error_of([&] { return parked.get(); }).temporary());
 }
 
