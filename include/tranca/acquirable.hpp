@@ -25,13 +25,15 @@ class lockable_state;
 /// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
 /// adds waiting, error handling and the guard.
 ///
-/// The threads of one connection that wait for the same lock form a FIFO queue, and only the first of them polls, more
-/// rarely as time goes on. There is no order between connections or processes.
+/// The threads of one connection that wait for the same lock form a FIFO queue. Only the first of them polls, or up to
+/// eight for a semaphore, and more rarely as time goes on. The first attempt of a wait and the one at its deadline may
+/// overtake the queue. There is no order between connections or processes.
 ///
 /// A busy lock is reported as an empty guard. A failure is an error that names the key, and whose in_doubt() is true if
 /// the lock may remain taken until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
 ///
-/// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline. To cancel
+/// A wait fails fast until it has found the lock busy, or has joined a queue that just has. After that, it survives
+/// temporary errors until its deadline, unless they break a borrowed context or leave a naive_lock in doubt. To cancel
 /// it, pass a `std::stop_token` or any other object with a thread-safe `stop_requested()`. That is checked before each
 /// attempt, and at least every 50 ms in between.
 ///
@@ -97,7 +99,8 @@ public:
     /// Releases a lock that any thread or process has detached from its guard. Takes one round trip.
     ///
     /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
-    /// @return the outcome as for guard::release(), which is release_result::not_held for an empty token.
+    /// @return the outcome as for guard::release(), which is release_result::not_held for an empty token. After
+    ///     release_result::unknown, the connection does not repeat the release later, so call this again.
     release_result release(std::string token) const noexcept {
         if (token.empty()) return release_result::not_held;
         guard held{store_, std::move(token), (std::chrono::nanoseconds::max)()};

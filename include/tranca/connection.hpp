@@ -60,7 +60,8 @@ struct connection_state {
 /// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation.
 /// Destroying it sends nothing.
 ///
-/// Threads may share a connection, and wait in FIFO order if all its contexts are in use.
+/// Threads may share a connection, unless its adapter is single-threaded. They wait in FIFO order for an owned or
+/// borrowed context, whereas the application's pool or client has its own order.
 class connection {
 public:
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
@@ -116,7 +117,8 @@ public:
     /// interrupt work.
     ///
     /// @param handler A thread-safe function, which runs on the thread of the operation and so delays it. It may use
-    ///     the connection, but must not own a copy of it or a lock on it, because it lives as long as the pool.
+    ///     the connection, but must not own a copy of it or a lock on it, because it lives as long as the pool. If it
+    ///     acquires a lock, it must ignore the events of that lock, or it calls itself forever.
     void on_event(std::function<void(const event&)> handler) const { state_->on_event = std::move(handler); }
 
     /// Checks the settings with a PING, which an ACL may deny. Every request connects if necessary, so call
@@ -125,8 +127,9 @@ public:
     /// @throws error if the server is unavailable, or rejects the credentials or the database.
     void connect() const;
 
-    /// Runs one command, and never applies it twice. A blocking command such as BLPOP occupies a context that a renewal
-    /// or release may need, so give it a connection of its own.
+    /// Runs one command, and never applies it twice unless the connection forwards with delivery::may_resend. A
+    /// blocking command such as BLPOP occupies a context that a renewal or release may need, so give it a connection of
+    /// its own.
     ///
     /// @return the reply.
     /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state

@@ -62,8 +62,9 @@ enum class effect {
 /// @endcode
 ///
 /// A busy lock is not an error, and is reported as an empty guard instead. The message names the operation and the key
-/// or option, and never contains a password or an owner token. A failed command may still have taken effect, which
-/// in_doubt() indicates. Any number of threads may read an error concurrently.
+/// or option. It contains no password or owner token, unless it quotes an exception of the application that does. A
+/// failed command may still have taken effect, which in_doubt() indicates. Any number of threads may read an error
+/// concurrently.
 class TRANCA_API error : public std::system_error {
 public:
     /// @param code The cause.

@@ -74,7 +74,7 @@ struct event {
     /// The wait time for the outcome of an acquire, or the hold time for a release.
     std::chrono::nanoseconds elapsed{0};
 
-    /// The time at which the lock was acquired, which is identical in all events of one acquisition.
+    /// The time at which the lock was acquired, which is identical in `acquired` and all later events of that hold.
     clock::time_point since{};
 };
 

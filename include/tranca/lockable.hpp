@@ -72,7 +72,8 @@ public:
         assert(is_held);
     }
 
-    /// Makes a single attempt, and returns whether it has acquired the lock.
+    /// Makes a single attempt ahead of any waiting threads, and returns whether it has acquired the lock. Returns false
+    /// at once if another thread holds the adapter or is acquiring it.
     /// @throws error as acquirable::try_acquire() does.
     [[nodiscard]] bool try_lock() { return try_lock_until(clock::now()); }
 
