@@ -119,7 +119,7 @@ std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point
 auto tranca::managed::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
     throw error(errc::tls_failed, "starting TLS with " + where.printable() +
                                       ": this build of tranca has no TLS; install OpenSSL and run CMake with "
-                                      "-DTRANCA_WITH_TLS=ON, or see docs/installation.md#tls for the compiler flags");
+                                      "-DTRANCA_WITH_TLS=ON, or see docs/managed/installation.md#tls for the flags");
 }
 
 #endif
