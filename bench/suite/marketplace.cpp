@@ -106,7 +106,10 @@ void add_market(int sellers, int buyers, const char* label, protection mode) {
     const auto run = [=](benchmark::State& state, const std::string& prefix) {
         run_market(state, {prefix}, mode, sellers, buyers);
     };
-    add_function(fmt::format("marketplace_{}_{}/{}", sellers, buyers, label), run)->Iterations(1)->UseManualTime();
+    auto* const market = add_function(fmt::format("marketplace_{}_{}/{}", sellers, buyers, label), run);
+    market->Iterations(1)->UseManualTime();
+    const char* const repetitions = std::getenv("TRANCA_BENCH_MARKET_REPETITIONS");
+    if (repetitions != nullptr) market->Repetitions(std::max(std::atoi(repetitions), 1));
 }
 
 bool add_markets(int sellers, int buyers) {
