@@ -129,14 +129,14 @@ TEST_P(Waiting, ParkedThreadsEndAtAPermanentError) {
         EXPECT_TRUE(fails_with(errc::no_permission, [&] { return each.get(); }));
 }
 
-// The table of blocking times allows two requests that time out after the deadline. It does not limit the wait for a
-// context, so the first thread must not poll.
+// The table of blocking times allows two requests that time out after the deadline, and redis-plus-plus adds a login.
+// It does not limit the wait for a context, so the first thread must not poll.
 TEST_P(WaitingWithReconnect, ParkedThreadThrowsSoonAfterItsDeadlineIfRedisIsSilent) {
     const auto lazy = rarely_polled("thing");
     start_waiting(lazy);
     auto parked = start([&] { return lazy.try_acquire_for(500ms); });
     const auto stall = frozen(server);
-    EXPECT_EQ(parked.wait_for(500ms + 2 * timeout + 200ms), std::future_status::ready);
+    EXPECT_EQ(parked.wait_for(500ms + 3 * timeout + 500ms), std::future_status::ready);
     EXPECT_TRUE(error_of([&] { return parked.get(); }).temporary());
 }
 
