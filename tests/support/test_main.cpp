@@ -12,9 +12,13 @@
 // Some tests start threads in forked children, which ThreadSanitizer treats as fatal by default.
 extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  // NOLINT: a sanitizer hook
 
-// OpenSSL caches a CA's key identifier on first use and publishes it with an atomic flag. ThreadSanitizer cannot see
-// that flag in an uninstrumented libcrypto, so it reports a race when another handshake compares the identifier.
-extern "C" const char* __tsan_default_suppressions() { return "race:^ASN1_STRING_cmp$"; }  // NOLINT: a sanitizer hook
+// ThreadSanitizer cannot see the atomic operations of uninstrumented libraries, which causes two false reports:
+// - OpenSSL caches a CA's key identifier and publishes it with a flag. Another handshake then compares the identifier.
+// - libstdc++ counts the references to an exception. The last exception_ptr destroys one that another thread has read.
+extern "C" const char* __tsan_default_suppressions() {  // NOLINT: a sanitizer hook
+    return "race:^ASN1_STRING_cmp$\n"
+           "race:^std::__exception_ptr::exception_ptr::_M_release\n";
+}
 
 // Narrows the filter to the tests that one source file defines.
 static void select_tests_in(std::string_view file) {
