@@ -113,7 +113,9 @@ TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
         for (auto& proxy : proxies)
             proxy.hold(nth(i, any_command()));
         const std::jthread cutter{[&] {
-            EXPECT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.wait_until_held(0ms); }));
+            // A request that a proxy held only after the reset would be delayed instead of lost.
+            for (auto& proxy : proxies)
+                EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
             for (auto& proxy : proxies)
                 proxy.reset_held();
         }};
