@@ -2,6 +2,8 @@
 // majority causes an error instead of a hang.
 #include <deque>
 
+#include <tranca/managed/detail/runtime/client_state.hpp>
+
 #include "managed/features/quorum_fixture.hpp"
 #include "managed/support/event_loop.hpp"
 
@@ -99,6 +101,29 @@ TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
 }
 
 // An unreachable majority must be reported as an error with its cause, not as a busy lock.
+// The request stays in a connection that times out, so the release overtakes it on a new one. The timeout comes either
+// while the lock is held, or before the second master has completed the majority.
+TEST_F(QuorumFaults, AcquireThatReachesOneMasterAfterTheReleaseIsReleasedAgain) {
+    for (const auto delay_of_majority : {0ms, 700ms}) {
+        tcp_proxy second{node(1).tcp()};
+        tcp_proxy third{node(2).tcp()};
+        const quorum_clients slow{{node(0).url(), second.url(), third.url() + short_timeouts}};
+        const auto lock = slow.lock(quorum_with_ttl(60s));
+        held_on_all(lock, 3).release();
+        second.delay_replies(delay_of_majority, "SET");
+        third.hold("SET");
+        auto held = lock.acquire();
+        std::this_thread::sleep_for(1s);
+        EXPECT_EQ(held.release(), release_result::released);
+        state_of(slow[2])->drain();
+
+        monitor_reader monitor{node(2)};
+        third.forward_held();
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return !monitor.take().empty(); }));
+        ASSERT_TRUE(eventually(30s, [&] { return !exists(2); })) << delay_of_majority.count();
+    }
+}
+
 TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     node(0).sigkill();
     node(1).sigkill();

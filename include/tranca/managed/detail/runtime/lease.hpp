@@ -41,6 +41,11 @@ struct holding {
     /// retry would take the lock again.
     std::vector<std::shared_ptr<call>> pending_acquires{};
 
+    /// Also considers the pending requests, whose connections may have failed since the lock was acquired.
+    [[nodiscard]] bool needs_repeated_release() const noexcept {
+        return acquire_may_arrive_late || std::ranges::any_of(pending_acquires, &call::has_lost_reply);
+    }
+
     [[nodiscard]] std::vector<holder_id> holders() const {
         std::vector<holder_id> result;
         for (const auto& each : keys)

@@ -485,14 +485,15 @@ broadcast lease::send_release(wait_context& requester, clock::time_point expired
         .is_idempotent = true, .retry_until = expired_by, .is_release = true, .allows_unconfirmed_route = true};
     auto calls = backend().send(requester, *context_, options, make_request);
     leave_local_queue();
-    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late && !delayed_release_; ++index)
-        repeat_release(*context_, index, acquired_.keys[index].first_owner(), calls[index]);
+    if (!delayed_release_ && acquired_.needs_repeated_release())
+        for (std::size_t index = 0; index < calls.size(); ++index)
+            repeat_release(*context_, index, acquired_.keys[index].first_owner(), calls[index]);
     return calls;
 }
 
 release_result lease::end_release(const lock_result& outcome, release_listener* listener) noexcept {
     // Before a transfer is confirmed, a release of the old owner token could free the lock.
-    if (delayed_release_ && !outcome.failure && acquired_.acquire_may_arrive_late)
+    if (delayed_release_ && !outcome.failure && acquired_.needs_repeated_release())
         for (std::size_t index = 0; index < context_->key_count(); ++index)
             repeat_release(*context_, index, acquired_.keys[index].first_owner(), nullptr);
     const auto result = change_state([&] { return state_.end_release(outcome); });

@@ -109,7 +109,7 @@ void quorum_master::move_into(holding& acquired, std::uint64_t fence) {
     assert(attempt_ && acquired.keys.size() == index_);
     acquired.keys.push_back({owner_, fence});
     if (!attempt_->is_done()) acquired.pending_acquires.push_back(attempt_);
-    if (acquire_may_arrive_late_) acquired.acquire_may_arrive_late = true;
+    if (acquire_may_arrive_late_ || attempt_->has_lost_reply()) acquired.acquire_may_arrive_late = true;
     attempt_.reset();
     needs_release_ = false;
 }
