@@ -100,9 +100,8 @@ TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     EXPECT_TRUE(lock.try_acquire());
 }
 
-// An unreachable majority must be reported as an error with its cause, not as a busy lock.
-// The request stays in a connection that times out, so the release overtakes it on a new one. The timeout comes either
-// while the lock is held, or before the second master has completed the majority.
+// The request stays in a connection that times out after 500 ms, so the release overtakes it on a new one. That happens
+// either while the lock is held, or before the second master has completed the majority.
 TEST_F(QuorumFaults, AcquireThatReachesOneMasterAfterTheReleaseIsReleasedAgain) {
     for (const auto delay_of_majority : {0ms, 700ms}) {
         tcp_proxy second{node(1).tcp()};
@@ -113,17 +112,19 @@ TEST_F(QuorumFaults, AcquireThatReachesOneMasterAfterTheReleaseIsReleasedAgain) 
         second.delay_replies(delay_of_majority, "SET");
         third.hold("SET");
         auto held = lock.acquire();
+        ASSERT_TRUE(third.wait_until_held(generous_timeout));
         std::this_thread::sleep_for(1s);
         EXPECT_EQ(held.release(), release_result::released);
         state_of(slow[2])->drain();
 
         monitor_reader monitor{node(2)};
         third.forward_held();
-        ASSERT_TRUE(eventually(generous_timeout, [&] { return !monitor.take().empty(); }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return std::ranges::count(monitor.take_names(), "SET") > 0; }));
         ASSERT_TRUE(eventually(30s, [&] { return !exists(2); })) << delay_of_majority.count();
     }
 }
 
+// An unreachable majority must be reported as an error with its cause, not as a busy lock.
 TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     node(0).sigkill();
     node(1).sigkill();
