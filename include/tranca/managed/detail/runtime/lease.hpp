@@ -41,7 +41,7 @@ struct holding {
     /// retry would take the lock again.
     std::vector<std::shared_ptr<call>> pending_acquires{};
 
-    /// Also considers the pending requests, whose connections may have failed since the lock was acquired.
+    /// Returns whether an acquire request, including a pending one, has been left in a failed connection so far.
     [[nodiscard]] bool needs_repeated_release() const noexcept {
         return acquire_may_arrive_late || std::ranges::any_of(pending_acquires, &call::has_lost_reply);
     }
