@@ -100,8 +100,8 @@ TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     EXPECT_TRUE(lock.try_acquire());
 }
 
-// The request stays in a connection that times out after 500 ms, so the release overtakes it on a new one. That happens
-// either while the lock is held, or before the second master has completed the majority.
+// The request stays in a connection that times out after 500 ms, so the release overtakes it on a new one. The timeout
+// comes either while the lock is held, or before the second master has completed the majority.
 TEST_F(QuorumFaults, AcquireThatReachesOneMasterAfterTheReleaseIsReleasedAgain) {
     for (const auto delay_of_majority : {0ms, 700ms}) {
         tcp_proxy second{node(1).tcp()};
