@@ -1,1 +1,0 @@
-// This file is intentionally empty. CMake needs a source file for the target that builds the precompiled header.
