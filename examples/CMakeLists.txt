@@ -11,11 +11,11 @@ function(tranca_add_example target source library)
   endif()
 endfunction()
 
-add_custom_target(tranca_core_examples)
+add_custom_target(tranca_examples)
 foreach(example first_lock borrowed_context market_under_one_lock market_under_several_locks calls_per_account stream_with_permit
                 locks_without_ttl)
   tranca_add_example(tranca_example_${example} ${example}.cpp tranca::tranca)
-  add_dependencies(tranca_core_examples tranca_example_${example})
+  add_dependencies(tranca_examples tranca_example_${example})
 endforeach()
 
 # This example uses Linux system calls directly.

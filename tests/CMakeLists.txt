@@ -100,7 +100,7 @@ function(tranca_run_in_shards name target)
   endforeach()
 endfunction()
 
-# Runs each of the sources that end in _test.cpp as a CTest test, such as core.contract.outage_test.
+# Runs each of the sources that end in _test.cpp as a CTest test, such as library.contract.outage_test.
 function(tranca_run_by_file target)
   foreach(source IN LISTS ARGN)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY "${PROJECT_SOURCE_DIR}/tests")
@@ -159,7 +159,7 @@ function(tranca_add_test_directories)
 endfunction()
 
 add_subdirectory(support)
-tranca_add_test_directories(core checks)
+tranca_add_test_directories(library checks)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
   tranca_add_test_directories(redis_plus_plus)

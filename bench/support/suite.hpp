@@ -17,7 +17,7 @@
 #include <benchmark/benchmark.h>
 
 #include "support/raw_hiredis.hpp"
-#include "support/with_core.hpp"
+#include "support/with_tranca.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {

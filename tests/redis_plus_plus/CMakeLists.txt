@@ -1,8 +1,8 @@
 # The adapter for redis-plus-plus, against the real library. The contract suite of the core runs on it too.
 if(TARGET tranca_redis_plus_plus)
-  tranca_add_tests(redis_plus_plus_test *.cpp ../core/contract/*_test.cpp CORE 20 HEADER_ONLY SHARDS 6 REAL_TIME)
+  tranca_add_tests(redis_plus_plus_test *.cpp ../library/contract/*_test.cpp CORE 20 HEADER_ONLY SHARDS 6 REAL_TIME)
   target_link_libraries(redis_plus_plus_test PRIVATE tranca_redis_plus_plus)
-  tranca_use_core_plugin(redis_plus_plus_test)
+  tranca_use_test_plugin(redis_plus_plus_test)
 else()
   tranca_add_skipped(redis_plus_plus_test "an installation of redis-plus-plus in CMAKE_PREFIX_PATH")
 endif()

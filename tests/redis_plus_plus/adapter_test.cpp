@@ -3,7 +3,7 @@
 
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 #include "support/cluster_fixture.hpp"
 #include "support/sentinel_fixture.hpp"
 
@@ -51,7 +51,7 @@ void expect_working(
     return options;
 }
 
-class OneServer : public core_fixture {
+class OneServer : public library_fixture {
 protected:
     const std::shared_ptr<sw::redis::Redis> theirs =
         std::make_shared<sw::redis::Redis>(options_for_port(proxy.where().port));

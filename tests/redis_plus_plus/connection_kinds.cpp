@@ -1,7 +1,7 @@
-// Runs the contract suite of tests/core/contract on redis-plus-plus.
+// Runs the contract suite of tests/library/contract on redis-plus-plus.
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "core/contract/connection_fixture.hpp"
+#include "library/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 

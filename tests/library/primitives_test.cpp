@@ -1,6 +1,6 @@
 // The behavior that all primitives share.
-#include "core/core_fixture.hpp"
-#include "core/event_recorder.hpp"
+#include "library/library_fixture.hpp"
+#include "library/event_recorder.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
@@ -11,7 +11,7 @@ static_assert(std::is_nothrow_move_constructible_v<guard> && std::is_nothrow_mov
 static_assert(!std::is_constructible_v<bool, guard>, "a temporary guard would release before the body of an if");
 
 template <class Lock>
-class Primitive : public core_fixture {
+class Primitive : public library_fixture {
 protected:
     [[nodiscard]] static Lock make_on(const connection& through, const lock_options& options = {},
                                       const std::string& name = "thing") {
@@ -498,7 +498,7 @@ TYPED_TEST(Lease, RejectsBadDurations) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
 }
 
-using Permissions = core_fixture;
+using Permissions = library_fixture;
 
 TEST_F(Permissions, InTheGuideSufficeForEachLock) {
     const auto check = [&]<class Lock>(std::in_place_type_t<Lock>, const std::string& row, const auto& names) {

@@ -2,7 +2,7 @@
 // mistakes it accepts.
 #pragma once
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 

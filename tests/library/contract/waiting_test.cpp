@@ -1,5 +1,5 @@
 // Several threads that wait on one connection. The merge gate also runs these tests under ThreadSanitizer.
-#include "core/contract/connection_fixture.hpp"
+#include "library/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -141,7 +141,7 @@ TEST_P(WaitingWithReconnect, ParkedThreadThrowsSoonAfterItsDeadlineIfRedisIsSile
 }
 
 // The first thread hangs in the application's function, which no timeout of the library ends.
-using WaitingBehindAStalledThread = core_fixture;
+using WaitingBehindAStalledThread = library_fixture;
 
 TEST_F(WaitingBehindAStalledThread, TakesAboutASecond) {
     std::promise<void> resume;
@@ -159,7 +159,7 @@ TEST_F(WaitingBehindAStalledThread, TakesAboutASecond) {
     resume.set_value();
 }
 
-using WaitingInAForkedChild = core_fixture;
+using WaitingInAForkedChild = library_fixture;
 
 TEST_F(WaitingInAForkedChild, IsNotParkedBehindTheThreadsOfItsParent) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();

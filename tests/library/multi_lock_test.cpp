@@ -1,14 +1,14 @@
 // The several keys of multi_lock. primitives_test.cpp covers what it shares with the other locks.
 #include <tranca/detail/leases/random_token.hpp>
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
 using ::testing::UnorderedElementsAre;
 
-class MultiLock : public core_fixture {
+class MultiLock : public library_fixture {
 protected:
     const multi_lock lock{proxied, {"c", "a", "b"}};
     const std::vector<std::string> keys{"lock:a", "lock:b", "lock:c"};

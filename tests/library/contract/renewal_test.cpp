@@ -1,5 +1,5 @@
 // renewing_guard. The merge gate also runs these tests under ThreadSanitizer.
-#include "core/contract/connection_fixture.hpp"
+#include "library/contract/connection_fixture.hpp"
 #include "support/signals.hpp"
 
 namespace tranca::testing {

@@ -1,5 +1,5 @@
 // px_lock::reading().
-#include "core/contract/connection_fixture.hpp"
+#include "library/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

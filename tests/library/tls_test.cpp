@@ -1,5 +1,5 @@
 // rediss://. Most of these tests need hiredis_ssl, which `tests/run --preset hiredis1` provides on any machine.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 #include "support/signals.hpp"
 
 #ifdef TRANCA_WITH_TLS

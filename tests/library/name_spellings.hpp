@@ -1,7 +1,7 @@
 // The ways of writing the names of a primitive. They are tested as C++17 and C++20, and for the managed locks too.
 #pragma once
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 // Tells whether a `Primitive` can be created from `server`, the given spelling of its names, and the pack `Rest`.
 #define ACCEPTS_NAMES(...)                \

@@ -1,6 +1,6 @@
 // Every lock operation after every brief fault. Whatever the outcome, the call returns in time, no commit is applied
 // twice, and the connection's next lock operation leaves no lock behind.
-#include "core/contract/connection_fixture.hpp"
+#include "library/contract/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -41,7 +41,7 @@ std::vector<scenario> scenarios() {
     return all;
 }
 
-// The rules of docs/core.md.
+// The rules of docs/locking.md.
 bool is_expected_to_succeed(const scenario& each) {
     if (each.fault == event::short_stall) return true;
     if (!each.kind.can_reconnect) return false;

@@ -2,12 +2,12 @@
 #include <clocale>
 #include <cmath>
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class Numbers : public core_fixture {
+class Numbers : public library_fixture {
 protected:
     [[nodiscard]] reply echo(const argument& value) const { return redis.command("ECHO", value); }
 

@@ -1,10 +1,10 @@
 // Mixed use: the core and other clients of the same locks exclude each other.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using Interop = core_fixture;
+using Interop = library_fixture;
 
 // The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
 TEST_F(Interop, CoreRespectsHoldersThatUseTheBooksCode) {
@@ -60,7 +60,7 @@ if what == "hold":
 lock.release()
 )";
 
-class RedisPy : public core_fixture {
+class RedisPy : public library_fixture {
 protected:
     void SetUp() override {
         if (std::getenv("TRANCA_TEST_PYTHON") == nullptr) GTEST_SKIP() << "missing tool: python3-redis";

@@ -1,15 +1,15 @@
 // connection, with owned and borrowed contexts.
 #include <fcntl.h>
 
-#include "core/core_fixture.hpp"
-#include "core/name_spellings.hpp"
-#include "core/spellings.hpp"
+#include "library/library_fixture.hpp"
+#include "library/name_spellings.hpp"
+#include "library/spellings.hpp"
 #include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using Connection = core_fixture;
+using Connection = library_fixture;
 
 /// Finds the socket of a connection by the port that the server sees.
 [[nodiscard]] int socket_of(connection& own) {
@@ -302,7 +302,7 @@ TEST_F(Connection, CallsItsFactoryAgainAfterAFailure) {
     EXPECT_EQ(calls, 2);
 }
 
-class BorrowedContext : public core_fixture {
+class BorrowedContext : public library_fixture {
 protected:
     [[nodiscard]] reply run(const char* command) {
         return reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};

@@ -1,7 +1,7 @@
 // Records the events of a connection. This header must be valid C++17.
 #pragma once
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 

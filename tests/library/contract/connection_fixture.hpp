@@ -4,7 +4,7 @@
 // without them. The suite is C++17, and tests/redis_plus_plus compiles it again with its own connection_kinds().
 #pragma once
 
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 

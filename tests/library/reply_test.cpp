@@ -1,12 +1,12 @@
 // Tests the accessors and the iteration of replies.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
 static_assert(std::input_iterator<reply::iterator>);
 
-class Reply : public core_fixture {
+class Reply : public library_fixture {
 protected:
     reply evaluate(const std::string& lua) { return redis.pipeline({{"EVAL", "return " + lua, 0}}).front(); }
 

@@ -1,10 +1,10 @@
 // The fencing tokens of fenced_lock. primitives_test.cpp covers what it shares with the other locks.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class FencedLock : public core_fixture {
+class FencedLock : public library_fixture {
 protected:
     /// Acquires and releases the lock, and checks that its fencing token is the largest so far.
     void expect_next_token(const acquirable& primitive) {

@@ -1,7 +1,7 @@
 // Locks and commands on a healthy server.
-#include "core/contract/connection_fixture.hpp"
-#include "core/name_spellings.hpp"
-#include "core/spellings.hpp"
+#include "library/contract/connection_fixture.hpp"
+#include "library/name_spellings.hpp"
+#include "library/spellings.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -161,7 +161,7 @@ TEST_P(Requests, AreCheckedByConnect) {
     EXPECT_TRUE(error_of([&] { redis.connect(); }).temporary());
 }
 
-using Names = core_fixture;
+using Names = library_fixture;
 
 TEST_F(Names, AreLockedAsTheyAreListedInCxx17) { expect_each_primitive_to_lock_what_it_lists(redis, raw); }
 

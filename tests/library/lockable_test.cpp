@@ -1,12 +1,12 @@
 // lockable. The merge gate also runs these tests under ThreadSanitizer.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
 static_assert(!std::is_copy_constructible_v<lockable> && !std::is_move_constructible_v<lockable>);
 
-class Lockable : public core_fixture {
+class Lockable : public library_fixture {
 protected:
     /// Increments a counter in Redis under both adapters, without any other protection.
     void count_under(lockable& first, lockable& second) {

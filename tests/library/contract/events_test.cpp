@@ -1,6 +1,6 @@
 // The event handler on each kind of connection. primitives_test.cpp checks the events of each primitive.
-#include "core/contract/connection_fixture.hpp"
-#include "core/event_recorder.hpp"
+#include "library/contract/connection_fixture.hpp"
+#include "library/event_recorder.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -107,7 +107,7 @@ TEST_P(EventsOfRenewal, CoverTheWaitOfALockableForAnotherThread) {
     EXPECT_EQ(events.take(), "asked acquired asked busy released");
 }
 
-using EventDetails = core_fixture;
+using EventDetails = library_fixture;
 
 TEST_F(EventDetails, OmitAnOwnerTokenThatTheClientOfTheApplicationQuotes) {
     bool is_failing = false;

@@ -76,7 +76,7 @@ inline void run_on_threads(int count, const std::function<void()>& work) {
         threads.emplace_back(work);
 }
 
-class core_fixture : public redis_fixture {
+class library_fixture : public redis_fixture {
 protected:
     /// Deletes every key whose remaining TTL is at most `span`.
     void let_expire(milliseconds span = milliseconds::max()) {

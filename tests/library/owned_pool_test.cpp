@@ -1,10 +1,10 @@
 // The pool of an owned connection, and threads that share it. The merge gate also runs these under ThreadSanitizer.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class OwnedPool : public core_fixture {
+class OwnedPool : public library_fixture {
 protected:
     /// Makes `count` requests at once, each of which occupies a context for 100 ms.
     void run_concurrently(connection& shared, int count) {

@@ -1,5 +1,5 @@
 // The semaphores: their limits, expiry, crashes, and the helper lock of a guarded_semaphore.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
@@ -12,7 +12,7 @@ Semaphore make(connection& redis, std::int64_t limit, wall_clock now = {}) {
     return Semaphore{redis, "thing", limit, {.ttl = permit_ttl, .now = std::move(now)}};
 }
 
-using Counter = core_fixture;
+using Counter = library_fixture;
 
 // Scores are doubles, so two numbers above 2^53 could get the same one.
 TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
@@ -24,7 +24,7 @@ TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
 }
 
 template <class Semaphore>
-class Permit : public core_fixture {
+class Permit : public library_fixture {
 protected:
     [[nodiscard]] Semaphore of(std::int64_t limit) { return make<Semaphore>(redis, limit, clock_at(0ms)); }
     [[nodiscard]] std::int64_t members() { return raw.checked_command({"ZCARD", "thing"}).integer; }
@@ -139,7 +139,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     }
 }
 
-using HelperLock = core_fixture;
+using HelperLock = library_fixture;
 
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     const guarded_semaphore permits{proxied, "thing", 1};
@@ -251,7 +251,7 @@ TEST_F(HelperLock, RejectsBadOptions) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return guarded_semaphore{redis, "thing", 1, {}, bad}; }));
 }
 
-class AtomicSemaphore : public core_fixture {
+class AtomicSemaphore : public library_fixture {
 protected:
     [[nodiscard]] atomic_semaphore with_ttl(milliseconds ttl) { return {proxied, "thing", 2, {ttl}}; }
 

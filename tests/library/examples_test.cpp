@@ -1,11 +1,11 @@
 // The examples of the core, each of which runs as a process against the test's server.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
 #ifdef TRANCA_EXAMPLES
-class Examples : public core_fixture {
+class Examples : public library_fixture {
 protected:
     /// Runs an example to its end, and returns the lines that it has printed.
     [[nodiscard]] std::vector<std::string> output_of(const std::string& name) {

@@ -1,10 +1,10 @@
 // Connections that forward to the application's pool or client. primitives_test.cpp runs each primitive on them.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class PoolAdapter : public core_fixture {
+class PoolAdapter : public library_fixture {
 protected:
     context_pool pool{proxy.where(), 4};
     connection pooled{pool.adapter()};
@@ -168,7 +168,7 @@ TEST_F(PoolAdapter, SurvivesAPauseOnContextsWithoutATimeout) {
 }
 
 // A pool of 20 that reconnects a failed context as soon as it gets it back, which takes 300 ms.
-class SlowPool : public core_fixture {
+class SlowPool : public library_fixture {
 protected:
     void repair_and_give_back(redisContext* context) {
         if (context->err != 0) {
@@ -203,7 +203,7 @@ TEST_F(SlowPool, LeavesACommitUnsentIfItLendsOnlyClosedContextsForASecond) {
     EXPECT_LE(repairs, 5);
 }
 
-class CommandFunction : public core_fixture {
+class CommandFunction : public library_fixture {
 protected:
     std::function<void(std::string_view name, std::string_view key)> after_command = [](auto, auto) {};
     const command_function run = [this](const auto& command, std::string_view key) {
@@ -308,7 +308,7 @@ TEST(Adapter, IsRejectedIfItWasCompiledWithAnotherVersionOfHiredis) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "the header of hiredis", [] { mismatched_session{}; }));
 }
 
-using ReadOnlyCommands = core_fixture;
+using ReadOnlyCommands = library_fixture;
 
 TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {
     int known = 0;
@@ -321,7 +321,7 @@ TEST_F(ReadOnlyCommands, AreNotWritesForRedis) {
     EXPECT_GT(known, 50);
 }
 
-using KeysOfCommand = core_fixture;
+using KeysOfCommand = library_fixture;
 
 TEST_F(KeysOfCommand, AreThoseThatRedisReports) {
     for (std::string_view text :

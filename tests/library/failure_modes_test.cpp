@@ -1,11 +1,11 @@
 // The failure mode of each primitive, and that the next stage does not have it. verify/interleave searches for
 // the same failures in every order of the clients' commands.
-#include "core/core_fixture.hpp"
+#include "library/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class FailureMode : public core_fixture {
+class FailureMode : public library_fixture {
 protected:
     /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
     template <class Lock>

@@ -1,0 +1,52 @@
+# The tests of the core, which build without the managed locks. Those in contract use C++17 and the header-only form, and
+# the others use the compiled one.
+tranca_add_tests(library_test *_test.cpp CORE 20 BY_FILE)
+tranca_add_tests(contract_test contract/*.cpp CORE 17 HEADER_ONLY BY_FILE)
+
+# The core is also tested on machines without fmt, which only tranca/fmt.hpp needs.
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
+if(TARGET fmt::fmt)
+  target_link_libraries(library_test PRIVATE fmt::fmt)
+else()
+  set_source_files_properties(fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
+  set_tests_properties(library.fmt_test PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
+endif()
+
+# Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
+add_library(test_plugin MODULE plugin.cpp)
+target_link_libraries(test_plugin PRIVATE tranca::header_only)
+set_target_properties(test_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+tranca_warnings(test_plugin)
+tranca_test_flags(test_plugin)
+
+# Lets a program that contains the contract suite load the plugin.
+function(tranca_use_test_plugin target)
+  add_dependencies(${target} test_plugin)
+  target_compile_definitions(${target} PRIVATE TRANCA_TEST_PLUGIN="$<TARGET_FILE:test_plugin>")
+  target_link_libraries(${target} PRIVATE ${CMAKE_DL_LIBS})
+  # With libc++, an exception crosses a plugin's boundary only if the program exports its type.
+  set_target_properties(${target} PROPERTIES ENABLE_EXPORTS ON)
+endfunction()
+tranca_use_test_plugin(contract_test)
+
+add_executable(static_lockable static_lockable.cpp)
+target_link_libraries(static_lockable PRIVATE tranca::tranca)
+tranca_warnings(static_lockable)
+tranca_test_flags(static_lockable)
+tranca_add_check(static_lockable static_lockable)
+
+if(TRANCA_CORE_HAS_TLS)
+  add_executable(static_guard static_guard.cpp)
+  target_link_libraries(static_guard PRIVATE tranca::tranca)
+  tranca_warnings(static_guard)
+  tranca_test_flags(static_guard)
+  add_dependencies(library_test static_guard)
+  target_compile_definitions(library_test PRIVATE TRANCA_TEST_STATIC_GUARD="$<TARGET_FILE:static_guard>")
+endif()
+
+if(TRANCA_BUILD_EXAMPLES)
+  add_dependencies(library_test tranca_examples)
+  target_compile_definitions(library_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_first_lock>")
+endif()
