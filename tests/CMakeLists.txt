@@ -51,22 +51,19 @@ function(tranca_test_flags target)
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# Configures a target of tests or fixtures, whose sources implicitly include managed/support/internals.hpp. With CORE, the
-# target is compiled as that C++ standard, does not depend on the managed locks, and includes only support/common.hpp. It
-# links the compiled core unless HEADER_ONLY is given.
+# Configures a target of tests or fixtures, whose sources implicitly include support/common.hpp. It is compiled as C++20
+# and links the compiled library, unless the options say otherwise.
 #
-#   tranca_test_code(TARGET [CORE 17|20 [HEADER_ONLY]])
+#   tranca_test_code(TARGET [CXX17] [HEADER_ONLY])
 function(tranca_test_code target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY" "CORE" "")
-  if(arg_CORE)
-    set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_CORE} CXX_STANDARD_REQUIRED ON)
-    target_link_libraries(${target} PRIVATE $<IF:$<BOOL:${arg_HEADER_ONLY}>,tranca::header_only,tranca::tranca>)
-    # tranca/tranca.hpp is left out, so that editing it does not recompile gmock.
-    target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
-  else()
-    target_link_libraries(${target} PRIVATE tranca::managed fmt::fmt)
-    target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "CXX17;HEADER_ONLY" "" "")
+  set_target_properties(${target} PROPERTIES CXX_STANDARD 20 CXX_STANDARD_REQUIRED ON)
+  if(arg_CXX17)
+    set_target_properties(${target} PROPERTIES CXX_STANDARD 17)
   endif()
+  target_link_libraries(${target} PRIVATE $<IF:$<BOOL:${arg_HEADER_ONLY}>,tranca::header_only,tranca::tranca>)
+  # tranca/tranca.hpp is left out, so that editing it does not recompile gmock.
+  target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
   target_link_libraries(${target} PRIVATE tranca_test_support)
   tranca_warnings(${target})
   tranca_test_flags(${target})
@@ -119,10 +116,10 @@ endfunction()
 
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
 #
-#   tranca_add_tests(NAME pattern... [CORE 17|20 [HEADER_ONLY]] BY_FILE)
-#   tranca_add_tests(NAME pattern... [CORE 17|20 [HEADER_ONLY]] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
+#   tranca_add_tests(NAME pattern... [CXX17] [HEADER_ONLY] BY_FILE)
+#   tranca_add_tests(NAME pattern... [CXX17] [HEADER_ONLY] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "HEADER_ONLY;REAL_TIME;BY_FILE" "CORE;SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "CXX17;HEADER_ONLY;REAL_TIME;BY_FILE" "SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
   tranca_test_code(${name} ${ARGN}) # These functions ignore the arguments that they do not know.

@@ -1,6 +1,6 @@
 set_property(DIRECTORY PROPERTY LABELS bench)
 
-tranca_add_tests(bench_invariants_test invariants_test.cpp CORE 20 REAL_TIME)
+tranca_add_tests(bench_invariants_test invariants_test.cpp REAL_TIME)
 target_link_libraries(bench_invariants_test PRIVATE tranca_bench_support)
 
 set(program tranca_bench_core)

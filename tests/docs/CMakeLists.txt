@@ -20,7 +20,7 @@ function(tranca_test_pages name)
   execute_process(COMMAND "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/extract" "${generated}" ${pages}
                   WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" COMMAND_ERROR_IS_FATAL ANY)
 
-  tranca_add_tests(${name} "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/docs_test.cpp" CORE 20)
+  tranca_add_tests(${name} "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/docs_test.cpp")
   target_include_directories(${name} PRIVATE "${generated}")
   target_compile_definitions(${name} PRIVATE TRANCA_EXAMPLE_DIRECTORY="${CMAKE_CURRENT_BINARY_DIR}")
 

@@ -1,7 +1,7 @@
 # The tests of the core, which build without the managed locks. Those in contract use C++17 and the header-only form, and
 # the others use the compiled one.
-tranca_add_tests(library_test *_test.cpp CORE 20 BY_FILE)
-tranca_add_tests(contract_test contract/*.cpp CORE 17 HEADER_ONLY BY_FILE)
+tranca_add_tests(library_test *_test.cpp BY_FILE)
+tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
 # The core is also tested on machines without fmt, which only tranca/fmt.hpp needs.
 if(NOT TARGET fmt::fmt)

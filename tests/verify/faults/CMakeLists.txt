@@ -14,7 +14,7 @@ add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_registe
 target_compile_features(tranca_faults_checker PUBLIC cxx_std_20)
 target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_json::nlohmann_json)
 
-tranca_add_tests(faults_checker_test checker_test.cpp CORE 20)
+tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
 add_library(tranca_faults_client STATIC worker.cpp workload.cpp)
@@ -41,9 +41,9 @@ endforeach()
 tranca_add_check(fault_injection tranca_faults --keep "${PROJECT_BINARY_DIR}/fault-histories")
 set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
 
-tranca_add_tests(marketplace_test marketplace_test.cpp CORE 20)
-tranca_add_tests(transfers_test transfers_test.cpp CORE 20)
-tranca_add_tests(orphans_test orphans_test.cpp CORE 20 SHARDS 2)
+tranca_add_tests(marketplace_test marketplace_test.cpp)
+tranca_add_tests(transfers_test transfers_test.cpp)
+tranca_add_tests(orphans_test orphans_test.cpp SHARDS 2)
 
 if(TRANCA_BUILD_MANAGED)
   include(managed/targets.cmake)
