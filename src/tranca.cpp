@@ -1,4 +1,4 @@
-// The compiled form of the core. Every source file of the program, and this one, must define TRANCA_COMPILED_LIB, which
+// The compiled form of tranca. Every source file of the program, and this one, must define TRANCA_COMPILED_LIB, which
 // the CMake target tranca::tranca and the pkg-config file do.
 
 #ifndef TRANCA_COMPILED_LIB

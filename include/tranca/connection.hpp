@@ -76,8 +76,8 @@ public:
     connection(const char* host, int port) : connection(std::string{host != nullptr ? host : ""}, port) {}
 
     /// Uses the server at `url`, which is a string in one of the forms that connection_options::parse() accepts.
-    /// @throws error with errc::invalid_url if the URL is null, is malformed or needs managed::client, or with
-    ///     the errors of the next constructor.
+    /// @throws error with errc::invalid_url if the URL is null or malformed, or with the errors of the next
+    ///     constructor.
     template <class String, class = std::enable_if_t<std::is_convertible_v<const String&, std::string_view>>>
     explicit connection(const String& url) : connection(connection_options::parse(url)) {}
 

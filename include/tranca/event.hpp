@@ -11,8 +11,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// An event that is reported to connection::on_event() or managed::client_options::on_event. Its string views are valid
-/// only during that call.
+/// An event that is reported to connection::on_event(). Its string views are valid only during that call.
 ///
 /// @code
 /// #include <iostream>

@@ -2,7 +2,7 @@
 
 /// @file
 /// Lets fmt format a release_result, an errc or an error, with the format specifiers of a string. This header is
-/// optional, and the only one of the core that needs fmt.
+/// optional, and the only one that needs fmt.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 

@@ -44,8 +44,7 @@ struct connection_options {
     /// `unix:///path`. `valkey://` and `valkeys://` are equivalent to the first two schemes. The query parameters are
     /// `db`, `connect_timeout`, `command_timeout`, `max_connections` and those of tls_options.
     ///
-    /// @throws error with errc::invalid_url if the URL is malformed or needs managed::client. The message never
-    ///     contains the password.
+    /// @throws error with errc::invalid_url if the URL is malformed. The message never contains the password.
     [[nodiscard]] static connection_options parse(std::string_view url);
 
     /// Parses a URL as the other overload does, and rejects the null of an unset environment variable as malformed.

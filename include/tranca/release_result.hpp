@@ -14,10 +14,10 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 enum class release_result {
-    released,  ///< The lock was still held and is now free, unless other guards of a recursive_mutex remain.
+    released,  ///< The lock was still held and is now free.
     expired,   ///< The lease had ended before the release.
     taken,     ///< The key belongs to another owner, and was left alone.
-    unknown,   ///< Redis did not confirm the release. The managed locks retry it in the background.
+    unknown,   ///< Redis did not confirm the release.
     not_held,  ///< The guard is empty, was already released, or belongs to the parent process.
 };
 

@@ -58,7 +58,7 @@ struct renewal_options {
 /// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only. After fork(), the
 /// child's copy is false and releases nothing.
 ///
-/// Each guard costs a thread, or two with on_lost, so use the managed locks for more than about 1,000 at a time.
+/// Each guard costs a thread, or two with on_lost, so a process should not hold more than about 1,000 at a time.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {

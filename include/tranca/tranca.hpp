@@ -1,10 +1,10 @@
 #pragma once
 
 /// @file
-/// Includes the core, which is a hiredis connection and the locks and semaphores of *Redis in Action*. It needs only
-/// C++17 and hiredis, and starts no thread except to renew the lease of a renewing_guard or lockable.
+/// Includes the connection, the guards, and all locks and semaphores. They need only C++17 and hiredis, and start no
+/// thread except to renew the lease of a renewing_guard or lockable.
 ///
-/// The headers in `tranca/adapters` and the managed locks in managed.hpp are separate.
+/// The headers in `tranca/adapters` and fmt.hpp are separate.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 

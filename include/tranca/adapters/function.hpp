@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs tranca on any Redis client of the application. This header is optional, and includes the whole core.
+/// Runs tranca on any Redis client of the application. This header is optional, and includes tranca.hpp.
 
 #include <functional>
 #include <memory>

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs tranca on the application's own pool of hiredis contexts. This header is optional, and includes the whole core.
+/// Runs tranca on the application's own pool of hiredis contexts. This header is optional, and includes tranca.hpp.
 
 #include <memory>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Runs tranca on redis-plus-plus. This header is optional, and includes the whole core.
+/// Runs tranca on redis-plus-plus. This header is optional, and includes tranca.hpp.
 
 #include <string_view>
 #include <vector>

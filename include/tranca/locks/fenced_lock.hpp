@@ -28,8 +28,8 @@ inline namespace TRANCA_ABI {
 ///
 /// **The read must record the token too.** Otherwise, a former holder can still write between it and the write.
 ///
-/// It excludes a px_lock or managed::mutex of the same name, and its tokens are in sequence with those of the mutex.
-/// They follow the server's clock, so they keep increasing after a loss of data unless that clock was set back.
+/// It excludes a px_lock of the same name. Its tokens follow the server's clock, so they keep increasing after a loss
+/// of data unless that clock was set back.
 ///
 /// **Failure mode:** as with every earlier stage, two clients that take two locks in opposite order deadlock until a
 /// lease expires, and then both go on. multi_lock fixes this.
@@ -74,7 +74,7 @@ return id
 )lua";
         const auto id = redis.command({"EVAL", set_with_fence, "2", main_key(), fences_key_, owner, ttl_ms_});
         if (id.is_nil()) return false;
-        redis.fence = detail::required_fence_of(id.text());
+        redis.fence = detail::fence_of(id.text());
         return true;
     }
 

@@ -23,11 +23,10 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// The guard extends, commits and releases under all the keys in one round trip. It is lost as soon as one of them is,
-/// and then still releases the others. Each name excludes the px_lock, fenced_lock or managed::mutex of that name, but
+/// and then still releases the others. Each name excludes the px_lock or fenced_lock of that name, but
 /// there are no fencing tokens. In a Cluster, the names need a common hash tag, as in `{bank}alice`.
 ///
 /// **Failure mode:** it needs a moment at which all the names are free, so busy single locks can starve it.
-/// managed::multi_mutex queues instead.
 ///
 /// Threads may share an object of this class.
 ///

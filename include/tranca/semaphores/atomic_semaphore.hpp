@@ -15,7 +15,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 /// Stage 9: a semaphore that counts its holders and adds one in a single Lua script, using the server's clock. It needs
-/// no counter, lock or synchronized clocks, and takes one round trip. This is the core semaphore to use in production.
+/// no counter, lock or synchronized clocks, and takes one round trip. This is the semaphore to use in production.
 ///
 /// @code
 /// const tranca::atomic_semaphore calls{connection, "api-calls", 5};
@@ -23,7 +23,7 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// **Failure mode:** as with px_lock, a holder that is paused beyond its TTL can still act after its permit has gone to
-/// someone else. A numbered tranca::managed::semaphore fixes this with fencing tokens.
+/// someone else. If that matters, use one fenced_lock per permit.
 ///
 /// The only key expires with its last permit, so there can be a semaphore for each account or customer. Clients may use
 /// different TTLs, and each one enforces its own limit. Threads may share an object of this class.

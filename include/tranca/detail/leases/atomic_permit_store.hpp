@@ -54,7 +54,7 @@ return 1
 
     store_kind kind() const noexcept override { return store_kind::atomic_permits; }
 
-    // The suffix lets the CLI recognize this kind of semaphore and show its limit.
+    // The suffix shows an operator which limit each holder has enforced.
     std::string new_owner_token() const override {
         return holder_store::new_owner_token() + '/' + std::to_string(limit_);
     }

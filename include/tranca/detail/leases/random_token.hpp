@@ -29,8 +29,7 @@ inline constexpr std::size_t token_digits = 32;
     return digits;
 }
 
-/// Returns "<random token>@<host>:<pid>", from which the CLI identifies a holder. The managed locks separate with "-",
-/// which would make the waiters of a managed::mutex expect a notification when this lock is released.
+/// Returns "<random token>@<host>:<pid>", from which an operator can identify a holder.
 [[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + os::process_label(); }
 
 /// Replaces whatever could be the random part of an owner token.

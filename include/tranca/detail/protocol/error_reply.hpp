@@ -211,15 +211,6 @@ inline constexpr std::pair<errc, std::string_view> server_phrases[]{
     return !code || code == errc::wrong_type;
 }
 
-/// Returns whether any command of a failed transaction has run, given the replies from MULTI to EXEC.
-template <class Replies>
-[[nodiscard]] bool has_partly_run(const Replies& replies) {
-    if (!replies.front().is_error()) return !replies.back().is_error();  // Redis does not roll back.
-    for (const auto& each : replies)  // Without MULTI, the commands have run individually.
-        if (!each.is_error()) return true;
-    return false;
-}
-
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca

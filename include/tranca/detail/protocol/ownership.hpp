@@ -8,7 +8,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// What a release, extension or transfer found on the server. The values are the replies of the scripts.
+/// What a release or extension found on the server. The values are the replies of the scripts.
 enum class ownership {
     ours = 1,      ///< The owner token held the lock, so the operation has succeeded.
     absent = 0,    ///< The owner token held nothing.

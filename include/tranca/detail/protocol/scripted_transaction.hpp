@@ -12,6 +12,7 @@
 #include <tranca/detail/protocol/command_arguments.hpp>
 #include <tranca/detail/protocol/error_reply.hpp>
 #include <tranca/error.hpp>
+#include <tranca/reply.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -77,7 +78,6 @@ public:
     }
 
     [[nodiscard]] const std::vector<std::string>& keys() const noexcept { return keys_; }
-    [[nodiscard]] const std::vector<std::string>& arguments() const noexcept { return arguments_; }
 
     /// Returns the EVAL command, which refers to this object and to `script`.
     [[nodiscard]] command_words eval(std::string_view script) const {
@@ -96,7 +96,7 @@ private:
 /// Defines the Lua function that runs the commands from ARGV[at] on. It stops at the first error, which becomes the
 /// last of the replies, and also returns whether all commands have succeeded. If a replica rejects the first command,
 /// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number
-/// before that code. src/managed/lua/mutex_transaction.lua has the same loop.
+/// before that code.
 inline constexpr std::string_view run_commands_function = R"lua(
 local function run_commands(at)
   local replies = {}
@@ -115,16 +115,15 @@ local function run_commands(at)
 end
 )lua";
 
-/// Throws if the replies from run_commands(), in any reply type, end with an error.
-template <class Reply>
-void require_all_succeeded(const Reply& replies, const std::vector<command_words>& commands) {
+/// Throws if the replies from run_commands() end with an error.
+inline void require_all_succeeded(const reply& replies, const std::vector<command_words>& commands) {
     const auto count = replies.size();
     const bool has_failed = count > 0 && count <= commands.size() && replies[count - 1].is_error();
     if (!has_failed && count == commands.size()) return;
     if (!has_failed) throw error(errc::protocol, "expected one reply per command", effect::in_doubt);
 
     const auto index = count - 1;
-    const std::string message{replies[index].text()};
+    const auto message = replies[index].text();
     const auto reason = classify_error_reply(message);
     // A proxy cannot have caused this error, and a partly applied transaction must not invite a retry.
     const bool must_be_final = reason == errc::unavailable || (index > 0 && !is_permanent(reason));

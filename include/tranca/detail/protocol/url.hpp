@@ -1,6 +1,6 @@
 #pragma once
 
-// The syntax of Redis URLs, which managed/endpoint.hpp documents. The callers interpret the query parameters
+// The syntax of Redis URLs, which connection_options::parse() documents. That also interprets the query parameters
 // other than those of TLS.
 
 #include <array>
@@ -20,9 +20,6 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 enum class url_target { server, unix_socket, sentinels, cluster };
-
-/// Who parses a URL. Only the managed locks accept the schemes of Sentinel and Cluster.
-enum class url_user { core, managed };
 
 struct url_scheme {
     std::string_view name;
@@ -46,7 +43,6 @@ inline constexpr std::array<url_scheme, 10> url_schemes{{
 struct url_address {
     std::string host;
     std::uint16_t port;
-    bool has_brackets = false;
 };
 
 /// The percent-decoded parts of a URL.
@@ -103,7 +99,6 @@ struct url_parts {
     url_address server{{}, default_port};
     if (starts_with(text, "[")) {
         text.remove_prefix(1);
-        server.has_brackets = true;
         server.host = percent_decode(take_until(text, "]"), "host");
         if (text.empty()) reject_url("the [ of an IPv6 address is not closed");
         text.remove_prefix(1);
@@ -127,7 +122,7 @@ struct url_parts {
            parse_integer<unsigned>(text.substr(colon + 1)).has_value();
 }
 
-[[nodiscard]] inline url_scheme take_scheme(std::string_view& url, url_user user) {
+[[nodiscard]] inline url_scheme take_scheme(std::string_view& url) {
     if (is_host_and_port(url)) return url_schemes.front();
     for (const auto& scheme : url_schemes) {
         const auto prefix = std::string{scheme.name} + "://";
@@ -135,9 +130,7 @@ struct url_parts {
         url.remove_prefix(prefix.size());
         return scheme;
     }
-    const std::string discovery = user == url_user::managed ? "redis-sentinel://, redis-cluster://, " : "";
-    reject_url("it must be host:port, or begin with redis://, rediss://, valkey://, valkeys://, " + discovery +
-               "unix:// or tcp://");
+    reject_url("it must be host:port, or begin with redis://, rediss://, valkey://, valkeys://, unix:// or tcp://");
 }
 
 inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
@@ -149,7 +142,7 @@ inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
     parts.password = percent_decode(userinfo, "password");
 }
 
-inline void parse_hosts(url_parts& parts, std::string_view hosts, url_user user) {
+inline void parse_hosts(url_parts& parts, std::string_view hosts) {
     if (parts.scheme.target == url_target::unix_socket) {
         if (!hosts.empty()) reject_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
         return;
@@ -158,9 +151,7 @@ inline void parse_hosts(url_parts& parts, std::string_view hosts, url_user user)
     for (auto commas = std::count(hosts.begin(), hosts.end(), ','); commas >= 0; --commas)
         parts.hosts.push_back(address_in(take_item(hosts, ","), default_port));
     if (parts.scheme.target == url_target::server && parts.hosts.size() > 1)
-        reject_url(user == url_user::managed
-                       ? "several hosts need redis-sentinel:// or redis-cluster://"
-                       : "several hosts need tranca::managed::client, or an adapter for your own Redis client");
+        reject_url("several hosts need an adapter for your own Redis client");
 }
 
 inline void parse_path(url_parts& parts, std::string_view path) {
@@ -202,9 +193,9 @@ inline void parse_query(url_parts& parts, std::string_view query) {
 }
 
 /// Throws errc::invalid_url if the URL is malformed.
-[[nodiscard]] inline url_parts split_url(std::string_view url, url_user user) {
+[[nodiscard]] inline url_parts split_url(std::string_view url) {
     url_parts parts;
-    parts.scheme = take_scheme(url, user);
+    parts.scheme = take_scheme(url);
     auto authority = take_until(url, "/?#");
     if (url.find('@') != std::string_view::npos)
         reject_url(
@@ -214,7 +205,7 @@ inline void parse_query(url_parts& parts, std::string_view query) {
         authority.remove_prefix(at + 1);
     }
     if (url.find('#') != std::string_view::npos) reject_url("it has a #, which must be written %23");
-    parse_hosts(parts, authority, user);
+    parse_hosts(parts, authority);
     parse_path(parts, take_item(url, "?"));
     parse_query(parts, url);
     return parts;

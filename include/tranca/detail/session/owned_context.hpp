@@ -98,7 +98,7 @@ template <class Connect>
 [[nodiscard]] inline std::vector<os::numeric_address> resolve(const connection_options& options,
                                                               const os::numeric_address& preferred) {
     const auto answer = os::look_up(options.host, options.port);
-    auto addresses = os::ipv4_first(answer);
+    auto addresses = answer.addresses;
     if (addresses.empty()) throw error(errc::connect_failed, printable(options.host) + ": " + answer.reason);
     const auto found = std::find(addresses.begin(), addresses.end(), preferred);
     std::rotate(addresses.begin(), found, addresses.end());

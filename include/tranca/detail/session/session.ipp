@@ -24,6 +24,14 @@ TRANCA_INLINE session::session(int hiredis_version) {
     static_cast<void>(limited_reply_functions());
 }
 
+/// Returns whether any command of a failed transaction has run, given the replies from MULTI to EXEC.
+[[nodiscard]] inline bool has_partly_run(const std::vector<reply>& replies) {
+    if (!replies.front().is_error()) return !replies.back().is_error();  // Redis does not roll back.
+    for (const auto& each : replies)  // Without MULTI, the commands have run individually.
+        if (!each.is_error()) return true;
+    return false;
+}
+
 TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, const undo_command& undo) {
     commands.insert(commands.begin(), command_words{"MULTI"});
     commands.push_back(command_words{"EXEC"});

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the core needs from the operating system to use the blocking socket of a redisContext safely.
+// What tranca needs from the operating system to use the blocking socket of a redisContext safely.
 
 #ifdef _WIN32
 #include <winsock2.h>
@@ -151,17 +151,6 @@ struct finished_connect {
         return finished_connect{i, {get_option(sockets[i], SOL_SOCKET, SO_ERROR), std::system_category()}};
     }
     return std::nullopt;
-}
-
-/// Returns the IP addresses that DNS resolution has found, with IPv4 first as in hiredis.
-[[nodiscard]] inline std::vector<numeric_address> ipv4_first(const lookup_result& found) {
-    std::vector<numeric_address> result;
-    for (const int family : {AF_INET, AF_INET6}) {
-        for (const auto& address : found.addresses) {
-            if (address.family == family) result.push_back(to_numeric(address));
-        }
-    }
-    return result;
 }
 
 // While a sigpipe_guard exists, this thread can write to the socket without being killed if the peer has closed it.

@@ -8,11 +8,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::os {
 
-/// Returns process_id() without a system call, because the core checks for fork() five times per lock.
+/// Returns process_id() without a system call, because tranca checks for fork() five times per lock.
 [[nodiscard]] int cached_process_id() noexcept;
-
-/// Returns the host name without the characters that separate the parts of an owner token.
-[[nodiscard]] std::string host_label();
 
 /// Returns "<host>:<pid>", which identifies a holder.
 [[nodiscard]] std::string process_label();

@@ -22,7 +22,8 @@ TRANCA_INLINE int cached_process_id() noexcept {
 #endif
 }
 
-TRANCA_INLINE std::string host_label() {
+/// Returns the host name without the characters that separate the parts of an owner token.
+[[nodiscard]] inline std::string host_label() {
     const auto is_unusual = [](char c) {
         const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
         return !is_letter && (c < '0' || c > '9') && c != '.' && c != '-';

@@ -16,7 +16,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -35,21 +34,6 @@ inline constexpr std::size_t max_unix_socket_path = 107;
 inline constexpr std::size_t max_unix_socket_path = sizeof(sockaddr_un::sun_path) - 1;
 #endif
 
-/// A sockaddr of any family.
-struct socket_address {
-    socket_address() = default;
-    socket_address(int address_family, const void* source, std::size_t source_size) noexcept
-        : family(address_family), size(source_size) {
-        std::memcpy(&storage, source, size);
-    }
-
-    [[nodiscard]] const sockaddr* get() const noexcept { return reinterpret_cast<const sockaddr*>(&storage); }
-
-    int family = 0;
-    std::size_t size = 0;
-    sockaddr_storage storage{};
-};
-
 struct numeric_address {
     std::string host;
     std::uint16_t port = 0;
@@ -58,20 +42,19 @@ struct numeric_address {
 };
 
 /// Returns the IP address and the port of a socket address, or an empty host if it has none.
-[[nodiscard]] inline numeric_address to_numeric(const socket_address& address) {
+[[nodiscard]] inline numeric_address to_numeric(const addrinfo& address) {
     constexpr socklen_t capacity = 128;
     std::array<char, capacity> host{};
     std::array<char, capacity> port{};
-    const int status = ::getnameinfo(address.get(), static_cast<socklen_t>(address.size), host.data(), capacity,
+    const int status = ::getnameinfo(address.ai_addr, static_cast<socklen_t>(address.ai_addrlen), host.data(), capacity,
                                      port.data(), capacity, NI_NUMERICHOST | NI_NUMERICSERV);
     if (status != 0) return {};
     return {host.data(), static_cast<std::uint16_t>(std::stoi(port.data()))};
 }
 
 struct lookup_result {
-    std::vector<socket_address> addresses;
-    std::string reason;       ///< Why there are no addresses.
-    std::error_code failure;  ///< The system error behind `reason`, if there is one.
+    std::vector<numeric_address> addresses;  ///< Those of IPv4 come first, as in hiredis.
+    std::string reason;                      ///< Why there are no addresses.
 };
 
 /// Resolves a host name. Blocks without a timeout.
@@ -86,15 +69,17 @@ struct lookup_result {
 #ifdef _WIN32
         const std::error_code failure{status, std::system_category()};
 #else
-        if (status != EAI_SYSTEM) return {{}, ::gai_strerror(status), {}};
+        if (status != EAI_SYSTEM) return {{}, ::gai_strerror(status)};
         const std::error_code failure{errno, std::generic_category()};
 #endif
-        return {{}, failure.message(), failure};
+        return {{}, failure.message()};
     }
     const std::shared_ptr<addrinfo> owner{first, ::freeaddrinfo};
     lookup_result result;
-    for (const auto* entry = first; entry != nullptr; entry = entry->ai_next)
-        result.addresses.emplace_back(entry->ai_family, entry->ai_addr, entry->ai_addrlen);
+    for (const int family : {AF_INET, AF_INET6}) {
+        for (const auto* entry = first; entry != nullptr; entry = entry->ai_next)
+            if (entry->ai_family == family) result.addresses.push_back(to_numeric(*entry));
+    }
     return result;
 }
 

@@ -1,7 +1,5 @@
 #pragma once
 
-// The socket options that the core and the managed locks share.
-
 #ifdef _WIN32
 #include <winsock2.h>
 #include <ws2tcpip.h>

@@ -8,7 +8,7 @@
 #define TRANCA_API
 #endif
 
-// TRANCA_INLINE marks the definitions in the .ipp files of the core. Each header includes its .ipp file, unless
+// TRANCA_INLINE marks the definitions in the .ipp files. Each header includes its .ipp file, unless
 // TRANCA_COMPILED_LIB says that the program links src/tranca.cpp instead.
 
 #ifdef TRANCA_COMPILED_LIB

@@ -17,11 +17,10 @@ namespace detail {
 
 /// The action that can recover from an error.
 enum class remedy {
-    retry,        ///< The server is in a temporary state.
-    reconnect,    ///< The connection or its server is gone.
-    redirect,     ///< Another Cluster node has the key.
-    send_script,  ///< The server does not know the script by its hash.
-    give_up,      ///< A retry cannot help.
+    retry,      ///< The server is in a temporary state.
+    reconnect,  ///< The connection or its server is gone.
+    redirect,   ///< Another Cluster node has the key.
+    give_up,    ///< A retry cannot help.
 };
 
 struct error_traits {
@@ -29,10 +28,7 @@ struct error_traits {
     std::string_view first_word;  ///< The prefix of the server's error reply, if this error has its own.
     const char* text;
     remedy recovery = remedy::give_up;
-    bool is_server_state = false;
 };
-
-inline constexpr bool server_state = true;
 
 inline constexpr std::array error_table{
     error_traits{errc::invalid_argument, "", "invalid argument"},
@@ -45,23 +41,22 @@ inline constexpr std::array error_table{
     error_traits{errc::authentication, "NOAUTH", "authentication failed"},
     error_traits{errc::no_permission, "NOPERM", "permission denied by the server"},
     error_traits{errc::wrong_type, "WRONGTYPE", "the key holds another type of value"},
-    error_traits{errc::out_of_memory, "OOM", "the server is out of memory", remedy::retry, server_state},
-    error_traits{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect, server_state},
-    error_traits{errc::loading, "LOADING", "the server is loading its data", remedy::retry, server_state},
-    error_traits{errc::busy_script, "BUSY", "the server is busy with a script", remedy::retry, server_state},
-    error_traits{errc::try_again, "TRYAGAIN", "the command must be retried", remedy::retry, server_state},
-    error_traits{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect, server_state},
-    error_traits{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect, server_state},
-    error_traits{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::retry, server_state},
-    error_traits{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::retry, server_state},
+    error_traits{errc::out_of_memory, "OOM", "the server is out of memory", remedy::retry},
+    error_traits{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect},
+    error_traits{errc::loading, "LOADING", "the server is loading its data", remedy::retry},
+    error_traits{errc::busy_script, "BUSY", "the server is busy with a script", remedy::retry},
+    error_traits{errc::try_again, "TRYAGAIN", "the command must be retried", remedy::retry},
+    error_traits{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect},
+    error_traits{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect},
+    error_traits{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::retry},
+    error_traits{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::retry},
     error_traits{errc::moved, "MOVED", "the key belongs to another cluster node", remedy::redirect},
     error_traits{errc::ask, "ASK", "the key is moving to another cluster node", remedy::redirect},
-    error_traits{errc::no_script, "NOSCRIPT", "the script is not in the server's cache", remedy::send_script},
-    error_traits{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect,
-                 server_state},
-    error_traits{errc::max_clients, "", "the server has too many clients", remedy::reconnect, server_state},
+    error_traits{errc::no_script, "NOSCRIPT", "the script is not in the server's cache"},
+    error_traits{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect},
+    error_traits{errc::max_clients, "", "the server has too many clients", remedy::reconnect},
     error_traits{errc::server, "", "the server replied with an error"},
-    error_traits{errc::unavailable, "", "the server or a proxy is unavailable", remedy::retry, server_state},
+    error_traits{errc::unavailable, "", "the server or a proxy is unavailable", remedy::retry},
     error_traits{errc::stopped, "", "stopped"},
     error_traits{errc::lease_lost, "", "the lease was lost"},
     error_traits{errc::limit_differs, "", "the semaphore has a different limit on the server"},
@@ -80,13 +75,7 @@ inline constexpr std::array error_table{
 
 [[nodiscard]] inline remedy remedy_for(errc reason) noexcept { return traits_of(reason).recovery; }
 
-/// Returns whether the error is a reply that describes a temporary state of the server.
-[[nodiscard]] inline bool is_server_state(errc reason) noexcept { return traits_of(reason).is_server_state; }
-
-/// Returns whether retrying is pointless. That includes NOSCRIPT, because callers have already sent the whole script.
-[[nodiscard]] inline bool is_permanent(errc reason) noexcept {
-    return remedy_for(reason) == remedy::send_script || remedy_for(reason) == remedy::give_up;
-}
+[[nodiscard]] inline bool is_permanent(errc reason) noexcept { return remedy_for(reason) == remedy::give_up; }
 
 [[nodiscard]] inline error_kind kind_of(errc code) noexcept {
     switch (code) {

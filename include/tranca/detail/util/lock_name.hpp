@@ -63,7 +63,7 @@ template <class Range>
 inline constexpr bool is_range_of_names<Range, std::void_t<decltype(std::begin(std::declval<const Range&>()))>> =
     std::is_convertible_v<decltype(*std::begin(std::declval<const Range&>())), std::string_view>;
 
-/// Copies of the names of a multi_lock or multi_mutex.
+/// Copies of the names of a multi_lock.
 struct lock_names : std::vector<std::string> {
     lock_names(std::initializer_list<listed_name> names) {
         for (const auto& name : names)
