@@ -19,10 +19,6 @@ function(tranca_sanitize target)
     if(TRANCA_SANITIZE STREQUAL "address")
       # The vptr check opens a pipe when it first sees a type, so it fails in tests that exhaust the file descriptors.
       list(APPEND flags -fno-sanitize=vptr)
-      if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-        # clang 14 cannot instrument calls of coroutines (LLVM issue 49689).
-        list(APPEND flags -fno-sanitize=function)
-      endif()
     endif()
     target_compile_options(${target} PUBLIC "$<BUILD_INTERFACE:${flags}>")
     target_link_options(${target} PUBLIC "$<BUILD_INTERFACE:-fsanitize=${tranca_sanitizers}>")

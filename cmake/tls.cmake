@@ -1,5 +1,4 @@
-# Resolves the option TRANCA_WITH_TLS to two Booleans. TRANCA_HAS_TLS means that OpenSSL is available, which is all that the
-# managed locks need. TRANCA_CORE_HAS_TLS means that hiredis_ssl is available too.
+# Resolves the option TRANCA_WITH_TLS to the Boolean TRANCA_HAS_TLS.
 
 string(TOUPPER "${TRANCA_WITH_TLS}" tranca_tls_choice)
 if(NOT tranca_tls_choice MATCHES "^(AUTO|ON|OFF|TRUE|FALSE|YES|NO|Y|N|1|0)$")
@@ -7,7 +6,6 @@ if(NOT tranca_tls_choice MATCHES "^(AUTO|ON|OFF|TRUE|FALSE|YES|NO|Y|N|1|0)$")
 endif()
 
 set(TRANCA_HAS_TLS FALSE)
-set(TRANCA_CORE_HAS_TLS FALSE)
 if(NOT tranca_tls_choice)
   return()
 endif()
@@ -22,19 +20,17 @@ if(TARGET "${HIREDIS_LIBRARY}") # HIREDIS_ROOT does not override a target of the
 endif()
 
 find_package(OpenSSL QUIET)
-if(OpenSSL_FOUND)
-  set(TRANCA_HAS_TLS TRUE)
-elseif(tranca_tls_choice STREQUAL "AUTO")
-  message(STATUS "tranca: building without TLS (rediss://), because OpenSSL was not found. ${tranca_openssl_remedy}")
+if(NOT OpenSSL_FOUND)
+  set(tranca_tls_problem "OpenSSL was not found. ${tranca_openssl_remedy}")
+elseif(NOT Hiredis_ssl_FOUND)
+  set(tranca_tls_problem "hiredis ${Hiredis_VERSION} has no hiredis_ssl. ${tranca_hiredis_remedy}")
 else()
-  message(FATAL_ERROR "TRANCA_WITH_TLS is ON, but OpenSSL was not found. ${tranca_openssl_remedy}")
+  set(TRANCA_HAS_TLS TRUE)
+  return()
 endif()
 
-if(TRANCA_HAS_TLS AND Hiredis_ssl_FOUND)
-  set(TRANCA_CORE_HAS_TLS TRUE)
-elseif(TRANCA_HAS_TLS AND (tranca_tls_choice STREQUAL "AUTO" OR TRANCA_BUILD_MANAGED))
-  message(STATUS "tranca: building the core without TLS (rediss://), because hiredis ${Hiredis_VERSION} has no hiredis_ssl. "
-                 "${tranca_hiredis_remedy}")
-elseif(TRANCA_HAS_TLS)
-  message(FATAL_ERROR "TRANCA_WITH_TLS is ON, but hiredis ${Hiredis_VERSION} has no hiredis_ssl. ${tranca_hiredis_remedy}")
+if(tranca_tls_choice STREQUAL "AUTO")
+  message(STATUS "tranca: building without TLS (rediss://), because ${tranca_tls_problem}")
+else()
+  message(FATAL_ERROR "TRANCA_WITH_TLS is ON, but ${tranca_tls_problem}")
 endif()

@@ -1,10 +1,10 @@
 # Builds one program from each source file. The tests run them and check their output.
 
-function(tranca_add_example target source library)
-  cmake_path(GET source STEM name)
-  add_executable(${target} ${source})
+function(tranca_add_example name)
+  set(target tranca_example_${name})
+  add_executable(${target} ${name}.cpp)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name})
-  target_link_libraries(${target} PRIVATE ${library})
+  target_link_libraries(${target} PRIVATE tranca::tranca)
   tranca_warnings(${target})
   if(COMMAND tranca_test_flags)
     tranca_test_flags(${target})
@@ -14,16 +14,12 @@ endfunction()
 add_custom_target(tranca_examples)
 foreach(example first_lock borrowed_context market_under_one_lock market_under_several_locks calls_per_account stream_with_permit
                 locks_without_ttl)
-  tranca_add_example(tranca_example_${example} ${example}.cpp tranca::tranca)
+  tranca_add_example(${example})
   add_dependencies(tranca_examples tranca_example_${example})
 endforeach()
 
 # This example uses Linux system calls directly.
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND cxx_std_20 IN_LIST CMAKE_CXX_COMPILE_FEATURES)
-  tranca_add_example(tranca_example_failure_modes failure_modes.cpp tranca::tranca)
+  tranca_add_example(failure_modes)
   target_compile_features(tranca_example_failure_modes PRIVATE cxx_std_20)
-endif()
-
-if(TRANCA_BUILD_MANAGED)
-  add_subdirectory(managed)
 endif()

@@ -1,4 +1,4 @@
-# The two forms of the core. A program uses one of them throughout.
+# The two forms of the library. A program uses one of them throughout.
 
 add_library(tranca_header_only INTERFACE)
 add_library(tranca::header_only ALIAS tranca_header_only)
@@ -6,37 +6,32 @@ set_target_properties(tranca_header_only PROPERTIES EXPORT_NAME header_only)
 target_compile_features(tranca_header_only INTERFACE cxx_std_17)
 target_link_libraries(tranca_header_only INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
 tranca_include_directory(tranca_header_only)
-if(TRANCA_CORE_HAS_TLS)
+if(TRANCA_HAS_TLS)
   target_link_libraries(tranca_header_only INTERFACE Hiredis::ssl OpenSSL::SSL OpenSSL::Crypto)
   target_compile_definitions(tranca_header_only INTERFACE TRANCA_WITH_TLS=1)
 endif()
 
-# Adds a library that a subproject builds only if something links it. It is position-independent even if it is static,
-# so that it can be linked into a shared object, such as a plugin.
-function(tranca_add_library target)
-  add_library(${target} ${ARGN})
-  set_target_properties(
-    ${target}
-    PROPERTIES VERSION ${PROJECT_VERSION}
-               SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-               POSITION_INDEPENDENT_CODE ON
-               CXX_VISIBILITY_PRESET hidden
-               VISIBILITY_INLINES_HIDDEN ON
-               WINDOWS_EXPORT_ALL_SYMBOLS ON)
-  if(NOT PROJECT_IS_TOP_LEVEL AND NOT TRANCA_INSTALL)
-    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
-  endif()
-  # Lets GCC inline the exported functions within the library.
-  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
-  tranca_warnings(${target})
-  tranca_sanitize(${target})
-endfunction()
-
-tranca_add_library(tranca tranca.cpp)
+add_library(tranca tranca.cpp)
 add_library(tranca::tranca ALIAS tranca)
 target_link_libraries(tranca PUBLIC tranca::header_only)
 target_compile_definitions(tranca PUBLIC TRANCA_COMPILED_LIB)
+# Even a static library is position-independent, so that it can be linked into a shared object, such as a plugin.
+set_target_properties(
+  tranca
+  PROPERTIES VERSION ${PROJECT_VERSION}
+             SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
+             POSITION_INDEPENDENT_CODE ON
+             CXX_VISIBILITY_PRESET hidden
+             VISIBILITY_INLINES_HIDDEN ON
+             WINDOWS_EXPORT_ALL_SYMBOLS ON)
 if(BUILD_SHARED_LIBS)
   # The algorithms in the headers call the functions in detail/, so those have to be exported too.
   set_target_properties(tranca PROPERTIES CXX_VISIBILITY_PRESET default)
 endif()
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT TRANCA_INSTALL)
+  set_target_properties(tranca PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
+# Lets GCC inline the exported functions within the library.
+target_compile_options(tranca PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+tranca_warnings(tranca)
+tranca_sanitize(tranca)

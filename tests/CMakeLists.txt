@@ -1,6 +1,6 @@
 # README.md describes the directories. Each test is labeled with the names of the directories that contain it.
 
-option(TRANCA_EXTENDED_TESTS "Also build the system, documentation, timing, verification and benchmark tests" OFF)
+option(TRANCA_EXTENDED_TESTS "Also build the tests that only tests/run-extended runs" OFF)
 include(CMakeDependentOption)
 cmake_dependent_option(TRANCA_VIRTUAL_TIME "Run the default tests on a virtual clock" ON
                        "CMAKE_SIZEOF_VOID_P EQUAL 8;NOT CMAKE_CROSSCOMPILING" OFF)
@@ -31,14 +31,6 @@ if(TRANCA_TEST_PYTHON)
 endif()
 set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every directory that adds tests")
 
-# CMAKE_UNITY_BUILD keeps the tests in a unity build when the library is not, as in the edit preset.
-set(unity_tests OFF)
-if(TRANCA_UNITY OR CMAKE_UNITY_BUILD)
-  set(unity_tests ON)
-endif()
-set(TRANCA_UNITY_TESTS ${unity_tests} CACHE INTERNAL "Seen by every directory that adds tests")
-
-find_path(ASIO_INCLUDE_DIR asio.hpp)
 find_program(PYTHON3 python3)
 
 # Test code takes longer to compile than to run, so it is not optimized. The library keeps its own flags.
@@ -67,7 +59,7 @@ function(tranca_test_code target)
   target_link_libraries(${target} PRIVATE tranca_test_support)
   tranca_warnings(${target})
   tranca_test_flags(${target})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${TRANCA_UNITY_TESTS} UNITY_BUILD_BATCH_SIZE 12)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12)
 endfunction()
 
 # Runs a GoogleTest program as the CTest tests NAME_0, NAME_1 and so on, each of which starts its own servers and writes
@@ -156,23 +148,8 @@ function(tranca_add_test_directories)
 endfunction()
 
 add_subdirectory(support)
-tranca_add_test_directories(library checks)
+tranca_add_test_directories(library checks examples)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
-  tranca_add_test_directories(redis_plus_plus)
-endif()
-
-if(TRANCA_BUILD_MANAGED)
-  tranca_add_test_directories(managed)
-endif()
-
-# These directories test the core, and also the managed locks if they are built.
-if(TRANCA_EXTENDED_TESTS)
-  tranca_add_test_directories(docs portability verify)
-  if(TRANCA_BUILD_EXAMPLES)
-    tranca_add_test_directories(examples)
-  endif()
-  if(TRANCA_INSTALL AND NOT TRANCA_SANITIZE)
-    tranca_add_test_directories(package)
-  endif()
+  tranca_add_test_directories(redis_plus_plus docs package portability verify)
 endif()

@@ -1,12 +1,11 @@
-# The recipe for Conan 2. It uses the system's hiredis and fmt. With C++17, as in Conan's default profile, the package has
-# only the core.
+# The recipe for Conan 2. It uses the system's hiredis.
 #
 #   conan create cmake/conan      then require tranca/VERSION, and find_package(tranca)
 import os
 import re
 
 from conan import ConanFile
-from conan.tools.build import check_min_cppstd, valid_min_cppstd
+from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeToolchain, cmake_layout
 from conan.tools.files import copy, load
 from conan.tools.system.package_manager import Apt
@@ -26,10 +25,6 @@ class Tranca(ConanFile):
     def _tree(self):
         return os.path.join(self.recipe_folder, "..", "..")
 
-    @property
-    def _has_managed_locks(self):
-        return valid_min_cppstd(self, 20)
-
     def export_sources(self):
         for pattern in "CMakeLists.txt", "LICENSE", "cmake/*", "docs/*", "include/*", "src/*":
             copy(self, pattern, self._tree, self.export_sources_folder)
@@ -42,17 +37,15 @@ class Tranca(ConanFile):
         check_min_cppstd(self, 17)
 
     def system_requirements(self):
-        for_managed_locks = ["libfmt-dev", "libssl-dev"] if self._has_managed_locks else []
-        Apt(self).install(["libhiredis-dev", *for_managed_locks], check=True)
+        Apt(self).install(["libhiredis-dev"], check=True)
 
     def layout(self):
         cmake_layout(self)
 
     def generate(self):
         toolchain = CMakeToolchain(self)
-        for part in "TESTS", "EXAMPLES", "BENCH", "TOOL":
+        for part in "TESTS", "EXAMPLES", "BENCH":
             toolchain.cache_variables[f"TRANCA_BUILD_{part}"] = False
-        toolchain.cache_variables["TRANCA_BUILD_MANAGED"] = self._has_managed_locks
         toolchain.generate()
 
     def build(self):
@@ -68,5 +61,5 @@ class Tranca(ConanFile):
         # The library's own package files know what it was built with.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = [os.path.join("lib", "cmake", "tranca")]
-        self.cpp_info.libs = ["tranca-managed", "tranca"] if self._has_managed_locks else ["tranca"]
+        self.cpp_info.libs = ["tranca"]
         self.cpp_info.defines = ["TRANCA_COMPILED_LIB"]

@@ -1,9 +1,8 @@
-# The tests of the core, which build without the managed locks. Those in contract use C++17 and the header-only form, and
-# the others use the compiled one.
+# The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
 tranca_add_tests(library_test *_test.cpp BY_FILE)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
-# The core is also tested on machines without fmt, which only tranca/fmt.hpp needs.
+# The library is also tested on machines without fmt, which only tranca/fmt.hpp needs.
 if(NOT TARGET fmt::fmt)
   find_package(fmt QUIET)
 endif()
@@ -37,7 +36,7 @@ tranca_warnings(static_lockable)
 tranca_test_flags(static_lockable)
 tranca_add_check(static_lockable static_lockable)
 
-if(TRANCA_CORE_HAS_TLS)
+if(TRANCA_HAS_TLS)
   add_executable(static_guard static_guard.cpp)
   target_link_libraries(static_guard PRIVATE tranca::tranca)
   tranca_warnings(static_guard)

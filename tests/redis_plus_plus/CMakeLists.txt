@@ -1,4 +1,4 @@
-# The adapter for redis-plus-plus, against the real library. The contract suite of the core runs on it too.
+# The adapter for redis-plus-plus, against the real library. The contract suite runs on it too.
 if(TARGET tranca_redis_plus_plus)
   tranca_add_tests(redis_plus_plus_test *.cpp ../library/contract/*_test.cpp HEADER_ONLY SHARDS 6 REAL_TIME)
   target_link_libraries(redis_plus_plus_test PRIVATE tranca_redis_plus_plus)

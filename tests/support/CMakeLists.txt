@@ -20,7 +20,7 @@ target_compile_options(tranca_test_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for
 target_compile_definitions(tranca_test_support PRIVATE "TRANCA_DOCS_DIRECTORY=\"${PROJECT_SOURCE_DIR}/docs\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Hiredis::hiredis Threads::Threads)
-set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${unity_tests} UNITY_BUILD_BATCH_SIZE 0)
+set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 # main() is linked only into programs that have none.
 set_source_files_properties(test_main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 tranca_test_flags(tranca_test_support)
