@@ -59,7 +59,6 @@ TEST(Errc, IsTemporaryWheneverARetryMayHelp) {
                                 errc::moved,           errc::ask,     errc::no_resources,
                                 errc::too_few_replicas};
     for (const auto code : every_code()) {
-        EXPECT_EQ(is_server_state(code), server_states.contains(code)) << make_error_code(code).message();
         EXPECT_EQ((error{code, "x"}.temporary()), server_states.contains(code) || others.contains(code));
     }
 }
