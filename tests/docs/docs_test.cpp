@@ -5,7 +5,7 @@ namespace {
 
 struct example {
     std::string name;
-    enum { core_program, managed_program, snippet } kind;
+    enum { program, snippet } kind;
 };
 
 const example examples[] = {
@@ -19,7 +19,7 @@ protected:
         const auto& [name, kind] = GetParam();
         const auto port = std::to_string(server.port());
         if (kind == example::snippet) return {directory + "snippets", port, name};
-        return {directory + name, kind == example::core_program ? port : server.url()};
+        return {directory + name, port};
     }
 };
 

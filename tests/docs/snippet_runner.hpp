@@ -2,8 +2,6 @@
 // snippet:
 //
 //     snippets PORT NAME
-//
-// The header that includes this one defines snippet_context, which is the base class of each snippet.
 #pragma once
 
 #include <chrono>
@@ -27,7 +25,7 @@ int read_from_storage(const Arguments&...) {
 template <class... Arguments>
 void write_to_storage(const Arguments&...) {}
 
-struct core_context {
+struct snippet_context {
     int port;
     std::string host = "127.0.0.1";
     std::string password{};
@@ -37,11 +35,11 @@ struct core_context {
 
 inline std::map<std::string, void (*)(int port)> snippets;
 
-#define SNIPPET(name)                                                                          \
-    struct name : snippet_context {                                                            \
-        void run();                                                                            \
-    };                                                                                         \
-    const auto name##_entry = snippets.emplace(#name, [](int port) { name{{{port}}}.run(); }); \
+#define SNIPPET(name)                                                                        \
+    struct name : snippet_context {                                                          \
+        void run();                                                                          \
+    };                                                                                       \
+    const auto name##_entry = snippets.emplace(#name, [](int port) { name{{port}}.run(); }); \
     void name::run()
 
 int main(int argc, char** argv) {
