@@ -1,4 +1,4 @@
-// Demonstrates the failure mode of each core primitive, and that the next stage survives the same scenario.
+// Demonstrates the failure mode of each primitive, and that the next stage survives the same scenario.
 //
 //     examples/show-failure-modes        builds and runs this program
 //
@@ -381,7 +381,7 @@ int main() try {
     std::cout << "10. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
-    std::cout << "   A permit needs a fencing token for that, which only a numbered managed::semaphore has.\n";
+    std::cout << "   A permit has no fencing token, so protect such a write with a fenced_lock or commit().\n";
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

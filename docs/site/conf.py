@@ -57,7 +57,7 @@ def add_name_index(_app, _page, source):
     """Replaces the comment ".. index of NAMESPACE" with links to its classes, enumerations and functions."""
 
     def index_of(match):
-        namespace = ElementTree.parse(DOXYGEN_XML / f"namespace{match[1].replace('::', '_1_1')}.xml")
+        namespace = ElementTree.parse(DOXYGEN_XML / f"namespace{match[1]}.xml")
         entries = namespace.findall(".//innerclass") + namespace.findall(".//memberdef/name")
         names = sorted({entry.text.split("::")[-1] for entry in entries})
         links = "".join(f"   * :cpp:any:`~{match[1]}::{name}`\n" for name in names if name.isidentifier())
