@@ -23,7 +23,7 @@ if(NOT "${launcher}" STREQUAL "${CMAKE_CXX_COMPILER_LAUNCHER}")
   message(FATAL_ERROR "the subproject chose its own compiler launcher, \"${launcher}\"")
 endif()
 
-add_executable(core_consumer ../core_only/main.cpp)
+add_executable(core_consumer ../consumer/main.cpp)
 set_target_properties(core_consumer PROPERTIES CXX_STANDARD 17)
 target_link_libraries(core_consumer PRIVATE tranca::tranca)
 
