@@ -1,6 +1,6 @@
--- For the expanded scripts of src/managed/lua, which `.ci/run lua` checks.
+-- For the R"lua(...)lua" strings in include/, which `.ci/run lua` checks one by one.
 std = 'lua51'
 read_globals = {'redis', 'KEYS', 'ARGV'}
 
--- These scripts include files after their own variables, so parameters have the same names as those.
-files['build/lua/*_release.lua'] = {ignore = {'431'}}
+-- One string defines this function, and is prepended to those that call it.
+ignore = {'run_commands'}

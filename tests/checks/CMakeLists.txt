@@ -1,23 +1,16 @@
-# Checks the source tree itself: its layers, links, generated files and setup scripts.
-set(library tranca)
-if(TRANCA_BUILD_MANAGED)
-  set(library tranca_managed)
-  set(scope --all)
-endif()
-tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:${library},INCLUDE_DIRECTORIES>,:>"
-                 "${CMAKE_CURRENT_SOURCE_DIR}/check_layers" ${scope})
-tranca_add_check(check_layers_can_fail "${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test" ${scope})
+# Checks the source tree's layers and links, and that another project can use the installed library.
+tranca_add_check(check_layers "${CMAKE_COMMAND}" -E env "CPATH=$<JOIN:$<TARGET_PROPERTY:tranca,INCLUDE_DIRECTORIES>,:>"
+                 "${CMAKE_CURRENT_SOURCE_DIR}/check_layers")
 if(PYTHON3)
   tranca_add_check(check_docs "${CMAKE_CURRENT_SOURCE_DIR}/check_docs")
 else()
   tranca_add_skipped(check_docs python3)
 endif()
-if(TRANCA_BUILD_MANAGED AND PYTHON3)
-  tranca_add_check(lua_scripts_are_current "${PROJECT_SOURCE_DIR}/src/managed/lua/generate" --check)
-elseif(TRANCA_BUILD_MANAGED)
-  tranca_add_skipped(lua_scripts_are_current python3)
-endif()
-tranca_add_check(check_setup "${CMAKE_CURRENT_SOURCE_DIR}/check_setup")
-if(TRANCA_CCACHE AND TRANCA_CCACHE IN_LIST CMAKE_CXX_COMPILER_LAUNCHER AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  tranca_add_check(check_ccache "${CMAKE_CURRENT_SOURCE_DIR}/check_ccache" ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}")
+
+# The package does not export the flags that linking an instrumented library needs.
+if(TRANCA_INSTALL AND NOT TRANCA_SANITIZE)
+  include(../package/consumer.cmake)
+  add_custom_target(installed_targets)
+  add_dependencies(installed_targets tranca)
+  tranca_add_consumer(find_package "${PROJECT_BINARY_DIR}")
 endif()

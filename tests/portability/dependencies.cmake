@@ -1,4 +1,4 @@
-# Builds the dependencies from source for the posix, windows and arm64 presets, because Debian's binaries do not work
+# Builds the dependencies from source for the libcxx, windows and arm64 presets, because Debian's binaries do not work
 # with another standard library or platform. `run` puts the necessary sources into build/portability.
 set(tranca_sources "${PROJECT_SOURCE_DIR}/build/portability")
 

@@ -1,18 +1,46 @@
-// Smoke tests of the core for all platforms. The `scenarios` script starts a server and runs them.
+// Smoke tests for all platforms. The `scenarios` script starts a server and runs them.
 //
 //     portable_program URL SCENARIO
 //     portable_program --list
 #include <atomic>
+#include <chrono>
+#include <cstdlib>
 #include <future>
+#include <iostream>
+#include <map>
 #include <stdexcept>
+#include <string>
+#include <thread>
 #include <vector>
 
 #include <tranca/tranca.hpp>
 
-#include "scenario.hpp"
+#define REQUIRE(...) require(static_cast<bool>(__VA_ARGS__), #__VA_ARGS__, __LINE__)
 
-namespace portability {
 namespace {
+
+using namespace std::chrono_literals;
+using steady = std::chrono::steady_clock;
+using scenario_table = std::map<std::string, void (*)()>;
+
+constexpr auto generous_timeout = 20s;
+
+// With this TTL nothing expires during a scenario.
+constexpr auto long_ttl = 60s;
+
+std::string url;
+
+void require(bool holds, const char* condition, int line) {
+    if (holds) return;
+    std::cerr << "line " << line << ": " << condition << std::endl;
+    std::_Exit(1);  // other threads may be blocked forever
+}
+
+bool eventually(const auto& condition) {
+    for (const auto deadline = steady::now() + generous_timeout; !condition(); std::this_thread::sleep_for(2ms))
+        if (steady::now() > deadline) return false;
+    return true;
+}
 
 tranca::connection patient_connection() { return tranca::connection{url + "?connect_timeout=20s&command_timeout=20s"}; }
 
@@ -26,7 +54,7 @@ tranca::errc error_of(const auto& call) {
     throw std::runtime_error{"a call that had to fail has succeeded"};
 }
 
-void core_locks() {
+void check_locks() {
     using namespace tranca;
     const auto redis = patient_connection();
     const auto check = [](const tranca::acquirable& lock) {
@@ -46,7 +74,7 @@ void core_locks() {
 }
 
 // Two processes run this scenario until the lock has passed between them 20 times.
-void core_exclusion() {
+void check_exclusion() {
     const auto redis = patient_connection();
     const tranca::fenced_lock lock{redis, "thing", {long_ttl}};
     const auto own_number = redis.command("INCR", "processes").integer();
@@ -63,7 +91,7 @@ void core_exclusion() {
     REQUIRE(eventually(take_turn));
 }
 
-void core_deadline() {
+void check_deadline() {
     const tranca::px_lock lock{patient_connection(), "thing", {long_ttl}};
     const auto held = lock.acquire();
     const auto start = steady::now();
@@ -73,7 +101,7 @@ void core_deadline() {
 
 // The server holds the acquire back for longer than the default timeout, and must not keep the lock that it then
 // grants.
-void core_timeout() {
+void check_timeout() {
     const auto admin = patient_connection();
     const tranca::px_lock lock{tranca::connection{url}, "thing", {long_ttl}};
     lock.acquire().release();
@@ -86,7 +114,7 @@ void core_timeout() {
 }
 
 // The `scenarios` script restarts the server without its data.
-void core_restart() {
+void check_restart() {
     const auto redis = patient_connection();
     auto held = tranca::px_lock{redis, "thing", {long_ttl}}.acquire();
     redis.command("CONFIG", "RESETSTAT");
@@ -104,7 +132,7 @@ void core_restart() {
     REQUIRE(next && !held.extend());
 }
 
-void core_renewal() {
+void check_renewal() {
     const auto redis = patient_connection();
     std::atomic<bool> is_lost{false};
     const tranca::renewing_guard held{tranca::px_lock{redis, "thing", {3s}}.acquire(),
@@ -116,7 +144,7 @@ void core_renewal() {
 }
 
 // The threads wait in the connection's queue. They poll so rarely that only a release can wake them in time.
-void core_threads() {
+void check_threads() {
     const auto redis = patient_connection();
     const tranca::px_lock lock{redis, "thing", {.ttl = long_ttl, .poll = 500ms, .max_poll = 500ms}};
     std::vector<std::future<void>> workers;  // Their destructors wait.
@@ -131,35 +159,29 @@ void core_threads() {
 }
 
 // The server is down, and the refused connection must not be reported as a timeout.
-void core_refused() {
+void check_refused() {
     const auto start = steady::now();
     REQUIRE(error_of([] { return patient_connection().command("PING"); }) == tranca::errc::connect_failed);
     REQUIRE(steady::now() - start < generous_timeout);
 }
 
 scenario_table all_scenarios() {
-    scenario_table table{{"core_locks", core_locks},       {"core_exclusion", core_exclusion},
-                         {"core_deadline", core_deadline}, {"core_timeout", core_timeout},
-                         {"core_restart", core_restart},   {"core_renewal", core_renewal},
-                         {"core_threads", core_threads},   {"core_refused", core_refused}};
-#ifdef TRANCA_TEST_MANAGED
-    table.merge(managed_scenarios());
-#endif
-    return table;
+    return {{"dns", check_locks},         {"locks", check_locks},     {"exclusion", check_exclusion},
+            {"deadline", check_deadline}, {"timeout", check_timeout}, {"restart", check_restart},
+            {"renewal", check_renewal},   {"threads", check_threads}, {"refused", check_refused}};
 }
 
 }  // namespace
-}  // namespace portability
 
 int main(int argc, char** argv) try {
-    const auto scenarios = portability::all_scenarios();
+    const auto scenarios = all_scenarios();
     if (argc == 2 && argv[1] == std::string{"--list"}) {
         for (const auto& entry : scenarios)
             std::cout << entry.first << '\n';
         return 0;
     }
     if (argc != 3) throw std::invalid_argument{"usage: portable_program URL SCENARIO"};
-    portability::url = argv[1];
+    url = argv[1];
     scenarios.at(argv[2])();
     return 0;
 } catch (const std::exception& failure) {

@@ -1,4 +1,4 @@
-// The core on sw::redis::Redis and sw::redis::RedisCluster.
+// The locks on sw::redis::Redis and sw::redis::RedisCluster.
 #include <sw/redis++/patterns/redlock.h>
 
 #include <tranca/adapters/redis_plus_plus.hpp>

@@ -1,5 +1,5 @@
 # A consumer that provides hiredis 1.x as FetchContent would: as a target whose headers are not in a hiredis/ directory.
-# It also provides its own fmt, and turns a warning that almost any code triggers into an error.
+# It also turns a warning that almost any code triggers into an error.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
@@ -8,19 +8,9 @@ add_library(hiredis::hiredis ALIAS hiredis)
 target_include_directories(hiredis INTERFACE "$<BUILD_INTERFACE:${OWN_HIREDIS}>")
 target_link_libraries(hiredis INTERFACE "${OWN_HIREDIS}/libhiredis.a")
 
-set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
-add_library(fmt INTERFACE)
-add_library(fmt::fmt ALIAS fmt)
-target_compile_definitions(fmt INTERFACE FMT_HEADER_ONLY) # Linking fails unless tranca uses this target.
-
 add_compile_options(-Werror=padded)
 add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 
-if(TRANCA_BUILD_MANAGED)
-  add_executable(consumer ../managed/find_package/main.cpp)
-  target_link_libraries(consumer PRIVATE tranca::managed hiredis::hiredis)
-else()
-  add_executable(consumer ../consumer/main.cpp)
-  set_target_properties(consumer PROPERTIES CXX_STANDARD 17)
-  target_link_libraries(consumer PRIVATE tranca::tranca hiredis::hiredis)
-endif()
+add_executable(consumer ../consumer/main.cpp)
+set_target_properties(consumer PROPERTIES CXX_STANDARD 17)
+target_link_libraries(consumer PRIVATE tranca::tranca hiredis::hiredis)

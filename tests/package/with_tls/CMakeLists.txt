@@ -1,4 +1,4 @@
-# A consumer of a core with TLS. With FOUND_HIREDIS, it has already found hiredis, as the package file of hiredis or of
+# A consumer of a build with TLS. With FOUND_HIREDIS, it has already found hiredis, as the package file of hiredis or of
 # redis-plus-plus would, but not hiredis_ssl.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
