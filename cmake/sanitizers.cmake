@@ -24,13 +24,3 @@ function(tranca_sanitize target)
     target_link_options(${target} PUBLIC "$<BUILD_INTERFACE:-fsanitize=${tranca_sanitizers}>")
   endif()
 endfunction()
-
-# Sets the flags for sources that use Asio's coroutines, which Asio 1.22 does not detect in clang.
-function(tranca_asio_sources)
-  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS ASIO_HAS_CO_AWAIT=1)
-  elseif(TRANCA_SANITIZE STREQUAL "thread")
-    # GCC warns that the sanitizer ignores the fences in Asio's headers.
-    set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -Wno-tsan)
-  endif()
-endfunction()

@@ -65,24 +65,20 @@ endfunction()
 # Runs a GoogleTest program as the CTest tests NAME_0, NAME_1 and so on, each of which starts its own servers and writes
 # a report to <build>/test-results. The tests run on the virtual clock unless REAL_TIME is given.
 #
-#   tranca_run_in_shards(NAME TARGET [SHARDS count] [REAL_TIME] [FILTER pattern] [ENVIRONMENT NAME=value...]
-#                        [PROPERTIES name value...])
+#   tranca_run_in_shards(NAME TARGET [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_run_in_shards name target)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "REAL_TIME" "SHARDS;FILTER" "ENVIRONMENT;PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "REAL_TIME" "SHARDS" "PROPERTIES")
   set(command ${target})
   if(virtual_time_launcher AND NOT arg_REAL_TIME)
     set(command ${virtual_time_launcher} "$<TARGET_FILE:${target}>")
     add_dependencies(${target} virtual_time)
-  endif()
-  if(arg_FILTER)
-    list(APPEND command "--gtest_filter=${arg_FILTER}")
   endif()
   if(NOT arg_SHARDS)
     set(arg_SHARDS 1)
   endif()
   math(EXPR last "${arg_SHARDS} - 1")
   foreach(shard RANGE ${last})
-    set(environment ${TRANCA_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} GTEST_TOTAL_SHARDS=${arg_SHARDS} GTEST_SHARD_INDEX=${shard}
+    set(environment ${TRANCA_TEST_ENVIRONMENT} GTEST_TOTAL_SHARDS=${arg_SHARDS} GTEST_SHARD_INDEX=${shard}
                     "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}_${shard}.xml")
     tranca_add_check(${name}_${shard} ${command})
     set_tests_properties(${name}_${shard} PROPERTIES ENVIRONMENT "${environment}" ${arg_PROPERTIES})
