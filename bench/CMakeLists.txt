@@ -1,5 +1,4 @@
-# Builds the programs that bench/run starts. tranca_bench_core has the workloads in suite/, which measure the core, and
-# tranca_bench adds those in managed/. New files are picked up automatically.
+# Builds the program that bench/run starts. New files in suite/ are picked up automatically.
 
 find_package(benchmark QUIET)
 if(NOT TARGET fmt::fmt)
@@ -37,35 +36,24 @@ tranca_system_flags(tranca_bench_support)
 tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
 
-# tranca_system_flags() enables std::stop_token only if the managed locks are built.
-if(NOT TRANCA_BUILD_MANAGED AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+# Some versions of libc++ have std::jthread only with a flag.
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   tranca_check_stop_token()
   if(NOT TRANCA_HAS_STOP_TOKEN)
     target_compile_options(tranca_bench_support PUBLIC -fexperimental-library)
   endif()
 endif()
 
-# An object library, because the linker would drop the self-registering workloads from a static one.
-file(GLOB core_suite CONFIGURE_DEPENDS suite/*.cpp)
-add_library(tranca_bench_common OBJECT support/main.cpp ${core_suite})
-target_link_libraries(tranca_bench_common PUBLIC tranca_bench_support)
-tranca_warnings(tranca_bench_common)
-
-add_executable(tranca_bench_core)
-target_link_libraries(tranca_bench_core PRIVATE tranca_bench_common)
+file(GLOB suite CONFIGURE_DEPENDS suite/*.cpp)
+add_executable(tranca_bench support/main.cpp ${suite})
+target_link_libraries(tranca_bench PRIVATE tranca_bench_support)
+tranca_warnings(tranca_bench)
 
 include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
 if(TARGET tranca_redis_plus_plus)
   add_executable(tranca_bench_redis_plus_plus EXCLUDE_FROM_ALL peers/redis_plus_plus.cpp)
   target_link_libraries(tranca_bench_redis_plus_plus PRIVATE tranca_redis_plus_plus tranca_bench_support)
   tranca_warnings(tranca_bench_redis_plus_plus)
-endif()
-
-if(TRANCA_BUILD_MANAGED)
-  file(GLOB managed_suite CONFIGURE_DEPENDS managed/*.cpp)
-  add_executable(tranca_bench ${managed_suite})
-  target_link_libraries(tranca_bench PRIVATE tranca_bench_common tranca::managed)
-  tranca_warnings(tranca_bench)
 endif()
 
 if(COMMAND tranca_add_tests AND TRANCA_EXTENDED_TESTS)

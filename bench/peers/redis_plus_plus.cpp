@@ -95,7 +95,6 @@ trial parse_request(const std::string& line, const connection_options& server) {
     std::istringstream{line} >> kind >> run.spec.threads >> run.spec.clients >> run.spec.names >> section_us >>
         lease_ms >> run.spec.operations >> run.name_prefix;
     if (kind == "hand_overs") run.spec.kind = pattern::hand_overs;
-    if (kind == "renewals") run.spec.kind = pattern::renewals;
     if (kind == "turns") run.spec.kind = pattern::turns;
     if (kind == "updates") run.spec.kind = pattern::updates;
     run.spec.section = std::chrono::microseconds{section_us};

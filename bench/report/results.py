@@ -36,8 +36,6 @@ class Metrics(dict):
         names = [name for name, value in self.runs[0].items() if isinstance(value, float)]
         super().__init__({name: trimmed_mean([run[name] for run in self.runs]) for name in names})
         self.is_disturbed = any(map(is_disturbed, self.runs))
-        if "lost_leases" in self:
-            self["lost_leases"] = trimmed_mean([run["lost_leases"] for run in all_runs])
 
 
 def load(path):

@@ -2,7 +2,8 @@
 // process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely runs on the same
 // host in production.
 
-#include "suite/lock_workloads.hpp"
+#include <map>
+#include <string>
 
 #include "support/suite.hpp"
 
@@ -40,39 +41,35 @@ library baseline_of(const workload& spec) {
     return is_uncontended ? raw_hiredis<set_nx_lock>() : raw_hiredis<wake_list_lock>();
 }
 
+const std::map<std::string, workload> lock_workloads{
+    {"read_modify_write_1", updates(1, deployment::single, 1000)},
+    {"read_modify_write_16", updates(16, deployment::single, 1600)},
+    {"rtt_1ms_read_modify_write_1", updates(1, deployment::rtt_1ms, 60)},
+    {"rtt_1ms_read_modify_write_16", updates(16, deployment::rtt_1ms, 320)},
+    {"uncontended_mutex", {}},
+    {"rtt_1ms_uncontended", {.servers = deployment::rtt_1ms, .operations = 100}},
+    {"separate_locks_8", {.threads = 8, .names = 8}},
+    {"separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600}},
+    {"contended_mutex", contention(deployment::single, 1600)},
+    {"rtt_1ms_contended", contention(deployment::rtt_1ms, 400)},
+    {"hot_lock_1x256", hot_lock(1, 256)},
+    {"hot_lock_4x16", hot_lock(4, 16)},
+    {"hot_lock_64x1", hot_lock(64, 1)},
+    {"hand_over", {.kind = pattern::hand_overs, .operations = 100}},
+};
+
 bool add_lock_workloads() {
-    for (const auto& [name, spec] : lock_workloads()) {
+    for (const auto& [name, spec] : lock_workloads) {
         auto ours = tranca_px_lock();
         ours.thread_safe = spec.kind == pattern::turns;  // The threads of a client then share its connection.
         add_with_peers(name, spec, {baseline_of(spec), ours});
     }
     const lock_options equal_pauses{.poll = milliseconds{5}, .max_poll = milliseconds{5}};
-    return add("hot_lock_64x1", lock_workloads().at("hot_lock_64x1"),
+    return add("hot_lock_64x1", lock_workloads.at("hot_lock_64x1"),
                {tranca_px_lock("tranca_px_lock_5ms", equal_pauses)});
 }
 
 const bool px_locks = add_lock_workloads();
 
 }  // namespace
-
-const std::map<std::string, workload>& lock_workloads() {
-    static const std::map<std::string, workload> by_name{
-        {"read_modify_write_1", updates(1, deployment::single, 1000)},
-        {"read_modify_write_16", updates(16, deployment::single, 1600)},
-        {"rtt_1ms_read_modify_write_1", updates(1, deployment::rtt_1ms, 60)},
-        {"rtt_1ms_read_modify_write_16", updates(16, deployment::rtt_1ms, 320)},
-        {"uncontended_mutex", {}},
-        {"rtt_1ms_uncontended", {.servers = deployment::rtt_1ms, .operations = 100}},
-        {"separate_locks_8", {.threads = 8, .names = 8}},
-        {"separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600}},
-        {"contended_mutex", contention(deployment::single, 1600)},
-        {"rtt_1ms_contended", contention(deployment::rtt_1ms, 400)},
-        {"hot_lock_1x256", hot_lock(1, 256)},
-        {"hot_lock_4x16", hot_lock(4, 16)},
-        {"hot_lock_64x1", hot_lock(64, 1)},
-        {"hand_over", {.kind = pattern::hand_overs, .operations = 100}},
-    };
-    return by_name;
-}
-
 }  // namespace tranca::bench

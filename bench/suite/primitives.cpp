@@ -1,8 +1,8 @@
-// One thread acquires and releases each core primitive. Its baseline sends the same commands through raw hiredis,
+// One thread acquires and releases each primitive. Its baseline sends the same commands through raw hiredis,
 // except that it runs scripts with the slightly cheaper EVALSHA.
 //
-// In core_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms, whereas
-// the baseline has a connection per thread.
+// In primitive_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms,
+// whereas the baseline has a connection per thread.
 
 #include <atomic>
 #include <thread>
@@ -173,14 +173,11 @@ private:
 class atomic_baseline final : public lock {
 public:
     atomic_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
-        : redis_(redis),
-          key_(name),
-          limit_(std::to_string(settings.limit)),
-          ttl_(std::to_string(settings.lease.count())) {}
+        : redis_(redis), key_(name), ttl_(std::to_string(settings.lease.count())) {}
 
     void acquire() override {
         token_ = random_token();
-        redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, limit_, ttl_});
+        redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, "1", ttl_});
     }
 
     bool release() override { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
@@ -188,7 +185,6 @@ public:
 private:
     raw_connection& redis_;
     std::string key_;
-    std::string limit_;
     std::string ttl_;
     std::string token_;
     std::string acquire_script_ = redis_.load(
@@ -220,7 +216,7 @@ Primitive make_primitive(const connection& redis, const std::string& name, const
     else if constexpr (std::is_same_v<Primitive, multi_lock>)
         return {redis, {name + ":a", name + ":b"}, {.ttl = settings.lease}};
     else if constexpr (std::is_base_of_v<counting_semaphore, Primitive>)
-        return {redis, name, settings.limit, {.ttl = settings.lease}};
+        return {redis, name, 1, {.ttl = settings.lease}};
     else return {redis, name, {.ttl = settings.lease}};
 }
 
@@ -232,7 +228,7 @@ bool add_stage(const std::string& title) {
             return std::make_unique<tranca_lock<Primitive>>(make_primitive<Primitive>(redis, name, settings));
         };
     };
-    return add("core_" + title, {},
+    return add("primitive_" + title, {},
                {raw_hiredis<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
 }
 
@@ -271,7 +267,7 @@ lock_factory make_shared_connection(const client_settings& settings) {
 }
 
 const bool shared_connection =
-    add("core_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
+    add("primitive_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
         {raw_hiredis<set_nx_lock>(), {"tranca", make_shared_connection}});
 
 }  // namespace

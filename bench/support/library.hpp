@@ -36,7 +36,6 @@ inline std::string successor(std::string_view number) { return std::to_string(st
 struct client_settings {
     std::vector<connection_options> servers;
     milliseconds lease;  ///< The TTL. Libraries with automatic renewal renew three times per TTL.
-    int limit;           ///< The number of permits of a semaphore.
     int threads;         ///< The number of threads that share the client.
 };
 

@@ -26,7 +26,7 @@
 namespace tranca::bench {
 namespace {
 
-// The baseline of hand_over_1000_locks needs more than the usual 1,024 descriptors.
+// separate_locks_512 needs more descriptors than some platforms allow by default.
 void raise_descriptor_limit() {
     rlimit limit{};
     getrlimit(RLIMIT_NOFILE, &limit);

@@ -26,10 +26,6 @@ void meter::stop() {
     stopped_ = take_snapshot();
 }
 
-std::int64_t meter::pexpire_calls() const {
-    return stopped_.servers.front().pexpire_calls - started_.servers.front().pexpire_calls;
-}
-
 void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
     const auto count = static_cast<double>(operations);
     auto& counters = state_.counters;
@@ -64,15 +60,10 @@ meter::snapshot meter::take_snapshot() {
     for (auto& server : servers_) {
         const auto info = server.command({"INFO", "all"});
         const auto number = [&](std::string_view name) { return std::atof(info_field(info.text(), name).c_str()); };
-        const auto calls = [&](const std::string& command) {
-            const auto fields = info_field(info.text(), "cmdstat_" + command);  // "calls=12,usec=34,..."
-            return fields.empty() ? 0 : std::stoll(fields.substr(fields.find('=') + 1));
-        };
         result.servers.push_back({.seconds = number("used_cpu_user") + number("used_cpu_sys"),
                                   .reads = number("total_reads_processed"),
                                   .commands = number("total_commands_processed"),
-                                  .connections = number("total_connections_received"),
-                                  .pexpire_calls = calls("pexpire") + calls("pexpireat")});
+                                  .connections = number("total_connections_received")});
     }
     timespec time{};
     clock_gettime(client_clock_, &time);

@@ -23,10 +23,6 @@ public:
     void start() override;
     void stop() override;
 
-    /// Returns how many PEXPIRE and PEXPIREAT commands the first server executed between start() and stop(), or zero if
-    /// it does not report command statistics.
-    [[nodiscard]] std::int64_t pexpire_calls() const;
-
     /// Sets the counters, most of them per operation.
     void report(std::int64_t operations, std::vector<double> latencies_us);
 
@@ -37,7 +33,6 @@ private:
         double reads;
         double commands;
         double connections;
-        std::int64_t pexpire_calls;
     };
 
     struct snapshot {

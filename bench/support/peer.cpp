@@ -37,7 +37,7 @@ const char* name_of(pattern kind) {
     if (kind == pattern::hand_overs) return "hand_overs";
     if (kind == pattern::turns) return "turns";
     if (kind == pattern::updates) return "updates";
-    return kind == pattern::renewals ? "renewals" : "cycles";
+    return "cycles";
 }
 
 std::list<peer> find_peers() {
@@ -86,8 +86,7 @@ outcome peer::run_workload(const trial& run, stopwatch& timer) {
     if (!(numbers >> result.overlaps >> result.lost >> result.max_per_thread >> result.min_per_thread))
         throw std::runtime_error(name() + " sent no results");
     result.latencies_us.assign(std::istream_iterator<double>{numbers}, {});
-    if (!numbers.eof() || (spec.kind != pattern::renewals && result.latencies_us.empty()))
-        throw std::runtime_error(name() + " sent incomplete results");
+    if (!numbers.eof() || result.latencies_us.empty()) throw std::runtime_error(name() + " sent incomplete results");
     return result;
 }
 

@@ -21,16 +21,6 @@ redis.call('RPUSH', KEYS[2], '')
 return redis.call('PEXPIRE', KEYS[2], '1000')
 )lua";
 
-// KEYS: holders. ARGV: owner token, limit, TTL.
-constexpr std::string_view count_and_insert = R"lua(
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
-if redis.call('ZCARD', KEYS[1]) >= tonumber(ARGV[2]) then return 0 end
-redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1])
-return redis.call('PEXPIRE', KEYS[1], ARGV[3])
-)lua";
-
 }  // namespace
 
 std::string random_token() {
@@ -91,20 +81,5 @@ bool wake_list_lock::increment(const std::string& key) {
         }
     }
 }
-
-script_semaphore::script_semaphore(raw_connection& redis, const std::string& name, const client_settings& settings)
-    : redis_(redis),
-      key_("semaphore:" + name),
-      limit_(std::to_string(settings.limit)),
-      ttl_(std::to_string(settings.lease.count())),
-      acquire_script_(redis.load(count_and_insert)) {}
-
-void script_semaphore::acquire() {
-    token_ = random_token();
-    while (redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, limit_, ttl_}).integer() == 0)
-        sleep_before_retry();
-}
-
-bool script_semaphore::release() { return redis_.call({"ZREM", key_, token_}).integer() == 1; }
 
 }  // namespace tranca::bench

@@ -62,23 +62,6 @@ private:
     std::string token_;
 };
 
-/// A semaphore that expires, counts and inserts holders in a sorted set with one script. Waiters poll.
-class script_semaphore final : public lock {
-public:
-    script_semaphore(raw_connection& redis, const std::string& name, const client_settings& settings);
-
-    void acquire() override;
-    bool release() override;
-
-private:
-    raw_connection& redis_;
-    std::string key_;
-    std::string limit_;
-    std::string ttl_;
-    std::string acquire_script_;
-    std::string token_;
-};
-
 /// Wraps a baseline as the library "raw_hiredis". `Lock` needs the same constructor parameters as set_nx_lock.
 template <class Lock>
 library raw_hiredis() {

@@ -111,7 +111,7 @@ std::vector<connection_options> start_cluster(std::size_t size) {
     auto nodes = connect_to_all(servers);
     std::vector<std::vector<std::string>> commands(size, {"CLUSTER", "ADDSLOTS"});
     for (std::size_t slot = 0; slot < hash_slots; ++slot)
-        commands[cluster_node_of(slot, size)].push_back(std::to_string(slot));
+        commands[slot * size / hash_slots].push_back(std::to_string(slot));
     for (std::size_t node = 0; node < size; ++node)
         nodes[node].command({commands[node].begin(), commands[node].end()});
     for (auto& node : nodes)
@@ -138,10 +138,6 @@ const std::vector<connection_options>& servers_of(deployment kind) {
     }
     if (kind == deployment::cluster) {
         static const auto cluster = start_cluster(3);
-        return cluster;
-    }
-    if (kind == deployment::large_cluster) {
-        static const auto cluster = start_cluster(6);
         return cluster;
     }
     static const auto single = single_server();
@@ -171,8 +167,6 @@ std::optional<pid_t> process_of(const connection_options& server) {
         if (running.where().host == server.host && running.where().port == server.port) return running.pid();
     return std::nullopt;
 }
-
-std::size_t cluster_node_of(std::size_t slot, std::size_t nodes) { return slot * nodes / hash_slots; }
 
 const std::string& key_prefix() {
     static const auto prefix = fmt::format("bench-{:08x}:", std::random_device{}());

@@ -21,11 +21,10 @@
 namespace tranca::bench {
 
 enum class deployment {
-    single,         ///< One server.
-    rtt_1ms,        ///< The single server behind a relay that adds 1 ms to each round trip.
-    masters,        ///< Five independent servers, for a quorum.
-    cluster,        ///< A Redis Cluster of three masters.
-    large_cluster,  ///< A Redis Cluster of six masters.
+    single,   ///< One server.
+    rtt_1ms,  ///< The single server behind a relay that adds 1 ms to each round trip.
+    masters,  ///< Five independent servers, for a quorum.
+    cluster,  ///< A Redis Cluster of three masters.
 };
 
 /// Returns the servers of a deployment. Throws std::runtime_error if one fails to start or REDIS_URL is unsupported.
@@ -38,9 +37,6 @@ enum class deployment {
 
 /// Returns the process ID of a temporary server, or std::nullopt for any other server.
 [[nodiscard]] std::optional<pid_t> process_of(const connection_options& server);
-
-/// Returns the index of the server that owns a hash slot in a Cluster with `nodes` masters.
-[[nodiscard]] std::size_t cluster_node_of(std::size_t slot, std::size_t nodes);
 
 /// Returns the random string that is part of every key created by this process.
 [[nodiscard]] const std::string& key_prefix();

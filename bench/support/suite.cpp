@@ -92,14 +92,11 @@ void measure(benchmark::State& state, trial run, pid_t client, const runner& run
     if (result.overlaps > 0 && !lease_has_expired)
         throw std::runtime_error(fmt::format("invariant violated: {} overlapping acquisitions", result.overlaps));
 
-    // The actual renewals are counted, because a library whose timer runs late performs fewer than planned.
-    const auto renewals = run.spec.kind == pattern::renewals ? timer.pexpire_calls() : 0;
-    timer.report(renewals > 0 ? renewals : run.spec.operations, result.latencies_us);
+    timer.report(run.spec.operations, result.latencies_us);
     if (run.spec.kind == pattern::updates && !lease_has_expired) check_counter(run);
     if (run.spec.threads > 1)
         state.counters["fairness_max_min"] = static_cast<double>(result.max_per_thread) /
                                              static_cast<double>(std::max<std::int64_t>(result.min_per_thread, 1));
-    if (run.spec.kind == pattern::renewals) state.counters["lost_leases"] = static_cast<double>(result.lost);
     if (run.spec.kind == pattern::hand_overs)
         state.SetIterationTime(std::accumulate(result.latencies_us.begin(), result.latencies_us.end(), 0.0) / 1e6);
 }
@@ -120,8 +117,8 @@ void measure_peer(peer& subject, const std::string& workload_name, benchmark::St
     state.SkipWithError(subject.failure_in(workload_name)->c_str());
 }
 
-registration add_workload(const std::string& name, const workload& spec,
-                          const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
+void add_workload(const std::string& name, const workload& spec,
+                  const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
     auto* registered = add_function(name, [=](benchmark::State& state, const std::string& prefix) {
         measure_trial(state, {spec, servers_of(spec.servers), prefix});
     });
@@ -132,7 +129,6 @@ registration add_workload(const std::string& name, const workload& spec,
     } else {
         registered->UseRealTime();
     }
-    return registered;
 }
 
 }  // namespace
@@ -148,13 +144,8 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
 
 bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
     add(name, spec, libraries);
-    const bool has_many_waits = spec.kind == pattern::hand_overs && spec.names > 1;
-    for (auto& subject : peers()) {
-        auto* const registered =
-            add_workload(name + "/" + subject.name(), spec, std::bind_front(measure_peer, std::ref(subject), name));
-        // The waiters of redis-plus-plus poll, so each repetition of this workload takes half a minute.
-        if (has_many_waits && subject.name() == "redis-plus-plus") registered->Repetitions(2);
-    }
+    for (auto& subject : peers())
+        add_workload(name + "/" + subject.name(), spec, std::bind_front(measure_peer, std::ref(subject), name));
     return true;
 }
 

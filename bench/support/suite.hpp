@@ -1,12 +1,12 @@
 #pragma once
 
-// Registers benchmarks with Google Benchmark. Every file in bench/suite includes this, and those that measure the
-// managed locks also include managed/with_managed.hpp.
+// Registers benchmarks with Google Benchmark. Every file in bench/suite includes this.
 //
 //     const bool eight_threads = add("eight_threads", {.threads = 8, .names = 8},
-//                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()});
+//                                    {raw_hiredis<set_nx_lock>(), tranca_px_lock()});
 //
-// This registers eight_threads/raw_hiredis and eight_threads/tranca. A mutual exclusion violation aborts the suite.
+// This registers eight_threads/raw_hiredis and eight_threads/tranca_px_lock. A mutual exclusion violation aborts the
+// suite.
 
 #include <functional>
 #include <set>

@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 #ifdef __linux__
-#include <malloc.h>
 #include <sched.h>
 #include <sys/prctl.h>
 #endif
@@ -79,15 +78,6 @@ cpu_pinning::cpu_pinning(pid_t server, pid_t client) : server_(server), client_(
 cpu_pinning::~cpu_pinning() {
     set_affinity(server_, cpus_);
     set_affinity(client_, cpus_);
-}
-
-std::size_t heap_in_use() {
-#if defined(__GLIBC__) && __GLIBC_MINOR__ >= 33
-    const auto usage = mallinfo2();
-    return usage.uordblks + usage.hblkhd;
-#else
-    return 0;
-#endif
 }
 
 clockid_t cpu_clock_of(pid_t process) {

@@ -40,9 +40,6 @@ private:
 /// Returns the steal time summed over all CPUs, with a resolution of 10 ms, or zero on platforms other than Linux.
 [[nodiscard]] std::chrono::duration<double> steal_time();
 
-/// Returns the bytes that this process has allocated and not freed, or zero without the allocator of glibc 2.33.
-[[nodiscard]] std::size_t heap_in_use();
-
 /// Returns the CPU-time clock of a process. On macOS, throws std::runtime_error for any process but this one.
 [[nodiscard]] clockid_t cpu_clock_of(pid_t process);
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Adapts the core to the `library` interface that workloads use.
+// Adapts tranca to the `library` interface that workloads use.
 
 #include <memory>
 #include <string>
@@ -12,7 +12,7 @@
 
 namespace tranca::bench {
 
-/// Adapts a core or managed primitive.
+/// Adapts a lock or a semaphore.
 template <class Primitive>
 class tranca_lock : public lock {
 public:

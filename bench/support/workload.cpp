@@ -24,8 +24,7 @@ struct lock_set {
     lock_set(const trial& run, const library& subject, sizes count) {
         const int client_count = subject.thread_safe ? count.clients : count.threads;
         for (int i = 0; i < client_count; ++i)
-            clients.push_back(
-                subject.make_client({run.servers, run.spec.lease, run.spec.limit, count.threads / client_count}));
+            clients.push_back(subject.make_client({run.servers, run.spec.lease, count.threads / client_count}));
         for (int i = 0; i < count.locks; ++i) {
             const auto& make_lock = clients[static_cast<std::size_t>(i % client_count)];
             locks.push_back(make_lock(run.name_prefix + std::to_string(i % run.spec.names)));
@@ -94,7 +93,7 @@ private:
         const auto start = clock::now();
         subject.acquire();
         const auto wait = clock::now() - start;
-        if (++holders > spec_.limit) ++overlaps_;
+        if (++holders > 1) ++overlaps_;
         std::this_thread::sleep_for(work);
         --holders;
         if (!subject.release()) ++lost_;
@@ -115,10 +114,9 @@ private:
             return;
         }
         subject.acquire();
-        if (++holders > spec_.limit) ++overlaps_;
+        if (++holders > 1) ++overlaps_;
         for (const auto end = clock::now() + spec_.section; clock::now() < end;) {
         }
-        std::this_thread::sleep_for(spec_.sleep);
         --holders;
         if (!subject.release()) ++lost_;
     }
@@ -187,29 +185,10 @@ outcome run_hand_overs(const trial& run, const library& subject, stopwatch& time
     return result;
 }
 
-outcome run_renewals(const trial& run, const library& subject, stopwatch& timer) {
-    const lock_set holders{run, subject, {.locks = run.spec.names, .clients = 1, .threads = 1}};
-    for (const auto& holder : holders.locks)
-        holder->acquire();
-
-    // Waiting half an interval keeps the bursts of renewals away from the start and end of the measurement.
-    const auto interval = run.spec.lease / 3;
-    std::this_thread::sleep_for(interval / 2);
-    timer.start();
-    std::this_thread::sleep_for(interval * (run.spec.operations / run.spec.names));
-    timer.stop();
-
-    outcome result;
-    for (const auto& holder : holders.locks)
-        if (!holder->release()) ++result.lost;
-    return result;
-}
-
 }  // namespace
 
 outcome run_workload(const trial& run, const library& subject, stopwatch& timer) {
     if (run.spec.kind == pattern::hand_overs) return run_hand_overs(run, subject, timer);
-    if (run.spec.kind == pattern::renewals) return run_renewals(run, subject, timer);
     return run_cycles(run, subject, timer);
 }
 

@@ -18,8 +18,6 @@ enum class pattern {
     /// One client holds `names` locks, and a thread of a second client waits for each. The first client releases them
     /// one by one. One operation lasts from the start of a release until the waiter has the lock.
     hand_overs,
-    /// One client holds `names` locks. One operation is one renewal of one lock.
-    renewals,
     /// A variant of `cycles` with one lock, whose critical section increments trial::counter_key() with GET and SET.
     /// Each thread performs one additional operation before timing starts.
     updates,
@@ -33,12 +31,10 @@ struct workload {
     int threads = 1;                                ///< The number of threads (cycles only).
     int clients = 1;                                ///< Thread i uses client i % clients (cycles only).
     int names = 1;                                  ///< The number of separate locks. Thread i uses lock i % names.
-    int limit = 1;                                  ///< The number of threads that may hold a lock at once.
     std::chrono::microseconds section{0};           ///< The time spent in the critical section (cycles only).
-    milliseconds lease = std::chrono::seconds{10};  ///< The TTL, which defaults to the same value as in tranca.
+    milliseconds lease = std::chrono::seconds{10};  ///< The TTL.
     deployment servers = deployment::single;
     std::int64_t operations = 0;  ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
-    milliseconds sleep{0};  ///< The time that a holder sleeps in addition to `section` (cycles only, without peers).
 };
 
 /// One run of a workload.
@@ -60,7 +56,7 @@ public:
 };
 
 struct outcome {
-    std::int64_t overlaps = 0;        ///< The number of acquisitions that exceeded the limit of holders.
+    std::int64_t overlaps = 0;        ///< The number of acquisitions that found another holder.
     std::int64_t lost = 0;            ///< The number of leases that expired before their release.
     std::int64_t max_per_thread = 0;  ///< The largest number of operations that one thread completed.
     std::int64_t min_per_thread = 0;  ///< The smallest number of operations that one thread completed.

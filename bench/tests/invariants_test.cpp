@@ -63,11 +63,6 @@ TEST_F(Workload, CompletesExactlyTheRequestedOperations) {
     EXPECT_LE(result.min_per_thread, 100);
 }
 
-TEST_F(Workload, RenewalsCountLocksThatWereNotRenewed) {
-    const workload spec{.kind = pattern::renewals, .names = 3, .lease = 30ms, .operations = 12};
-    EXPECT_EQ(run(spec, raw_hiredis<set_nx_lock>()).lost, 3);
-}
-
 // A market in which two items were listed, and one of them was bought.
 class MarketAudit : public ::testing::Test {
 protected:

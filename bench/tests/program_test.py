@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""program_test.py PROGRAM: tests tranca_bench or tranca_bench_core end to end, with runs that are too short to measure anything."""
+"""program_test.py PROGRAM: tests tranca_bench end to end, with runs that are too short to measure anything."""
 
 import json
 import os
@@ -19,15 +19,13 @@ from results import BASELINE, load, undisturbed
 
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
-HAS_MANAGED = Path(PROGRAM).name == "tranca_bench"
-OURS = "tranca" if HAS_MANAGED else "tranca_px_lock"  # The library that every workload with a lock runs.
-needs_managed = unittest.skipUnless(HAS_MANAGED, "the workload is one of the managed locks")
-TAKE_OVER_THE_LOCKS = "for _, key in ipairs(redis.call('KEYS', 'lock:*:0')) do redis.call('SET', key, 'another') end"
+OURS = "tranca_px_lock"  # The library that every workload with a lock runs.
+TAKE_OVER_THE_LOCK = "for _, key in ipairs(redis.call('KEYS', 'lock:*:0')) do return redis.call('SET', key, 'another') end"
 
 
 def start_suite(pattern, *options, **environment):
     command = [PROGRAM, f"--benchmark_filter={pattern}", "--benchmark_min_time=0.01" + "s" * NEEDS_UNIT, *options]
-    environment = {**ENVIRONMENT, "TRANCA_BENCH_MARKET_SECONDS": "0.1", "TRANCA_BENCH_REST_SECONDS": "0", **environment}
+    environment = {**ENVIRONMENT, "TRANCA_BENCH_MARKET_SECONDS": "0.1", **environment}
     return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
@@ -56,57 +54,47 @@ class WholeSuite(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = temporary_directory(cls.addClassCleanup)
         cls.path = cls.directory / "results.json"
-        status, output, errors = run_suite("-_100000/", "--benchmark_format=json", TMPDIR=str(cls.directory))
+        status, output, errors = run_suite(".", "--benchmark_format=json", TMPDIR=str(cls.directory))
         assert status == 0, errors
         cls.path.write_text(output)
         cls.results = load(cls.path)[1]
 
     def test_every_workload_has_a_baseline(self):
         for workload, libraries in self.results.items():
-            if workload.startswith("async_waiters"):
-                continue
-            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca" if workload.startswith("core") else OURS}
+            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca" if workload.startswith("primitive") else OURS}
             self.assertLessEqual(expected, libraries.keys())
 
-    def test_core_primitives_send_as_many_commands_as_their_baselines(self):
-        stages = [workload for workload in self.results if workload.startswith("core") and workload != "core_shared_connection"]
+    def test_primitives_send_as_many_commands_as_their_baselines(self):
+        stages = [workload for workload in self.results if workload.startswith("primitive") and workload != "primitive_shared_connection"]
         self.assertEqual(len(stages), 10)
         for stage in stages:
             ours, baseline = self.results[stage]["tranca"], self.results[stage][BASELINE]
             self.assertEqual(ours["socket_reads"], baseline["socket_reads"], stage)
             # Both scripts skip the PEXPIRE of the stream unless a millisecond has passed since the last one.
-            conditional_commands = 1 if stage == "core_fenced_lock" else 0
+            conditional_commands = 1 if stage == "primitive_fenced_lock" else 0
             self.assertAlmostEqual(ours["commands"], baseline["commands"], delta=conditional_commands, msg=stage)
 
     def test_threads_of_the_baseline_do_not_share_a_connection(self):
-        self.assertEqual(self.results["core_shared_connection"][BASELINE]["connections"], 16)
+        self.assertEqual(self.results["primitive_shared_connection"][BASELINE]["connections"], 16)
 
     def test_counters_are_exact(self):
         baseline = self.results["uncontended_mutex"][BASELINE]
         self.assertEqual((baseline["socket_reads"], baseline["commands"], baseline["connections"]), (2, 4, 1))
         self.assertEqual(self.results["separate_locks_512"][BASELINE]["connections"], 512)
 
-    @needs_managed
-    def test_each_waiter_of_the_baseline_has_a_connection(self):
-        self.assertEqual(self.results["hand_over_1000_locks"][BASELINE]["connections"], 1001)
-
     def test_relay_adds_a_millisecond_to_each_round_trip(self):
         for library in BASELINE, OURS:
             self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
     def test_read_modify_write_takes_the_fewest_round_trips(self):
-        for library, round_trips in (BASELINE, 2), ("tranca_px_lock", 2), (OURS, 3 if HAS_MANAGED else 2):
+        for library, round_trips in (BASELINE, 2), (OURS, 2):
             self.assertEqual(round(self.results["read_modify_write_1"][library]["socket_reads"]), round_trips)
 
     def test_threads_of_a_hot_lock_share_their_connection_and_report_their_waits(self):
         self.assertLessEqual(self.results["hot_lock_1x256"]["tranca_px_lock"]["connections"], 16)
         report = summarize(self.addCleanup, json.loads(self.path.read_text()))
-        for row in "1 x 256, px_lock", "4 x 16, managed::mutex" if HAS_MANAGED else "4 x 16, px_lock", "64 x 1, px_lock, polling every 5 ms":
+        for row in "1 x 256, px_lock", "4 x 16, px_lock", "64 x 1, px_lock, polling every 5 ms":
             self.assertRegex(report, row + r"[ *]+\d+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
-
-    @needs_managed
-    def test_permits_are_held_for_5_ms(self):
-        self.assertGreater(self.results["contended_semaphore_5ms"]["tranca"]["real_time"], 1000)
 
     def test_report_divides_the_throughput_of_tranca_by_that_of_the_baseline(self):
         document = json.loads(self.path.read_text())
@@ -128,7 +116,7 @@ class WholeSuite(unittest.TestCase):
 
     def test_report_marks_wide_intervals_without_cpu_steal(self):
         document = json.loads(self.path.read_text())
-        noisy = "core_px_lock/tranca/", "marketplace_1_1/watch", "separate_locks_8/tranca_px_lock/"
+        noisy = "primitive_px_lock/tranca/", "marketplace_1_1/watch", "separate_locks_8/tranca_px_lock/"
         document["benchmarks"] = [
             {**run, "steal_cores": 0.0, "real_time": value, "bought": value}
             for run in document["benchmarks"]
@@ -165,7 +153,7 @@ class ExternalServer(unittest.TestCase):
         return suite
 
     def test_removes_only_its_own_keys(self):
-        status, output, errors = run_suite("core|uncontended|marketplace_1_1", REDIS_URL=self.url)
+        status, output, errors = run_suite("primitive|uncontended|marketplace_1_1", REDIS_URL=self.url)
         self.assertEqual(status, 0, errors)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
         self.assertNotIn("s3cret", output + errors)
@@ -181,23 +169,18 @@ class ExternalServer(unittest.TestCase):
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
-    @needs_managed
     def test_server_crash_aborts_a_blocked_acquire(self):
-        suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
-        # The server must die during a wait, because a release would be retried for a minute.
-        while not self.redis("PUBSUB", "CHANNELS"):
-            self.redis("EVAL", TAKE_OVER_THE_LOCKS, "0")
+        suite = self.start_long_run(f"uncontended_mutex/{OURS}/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
+        while self.redis("EVAL", TAKE_OVER_THE_LOCK, "0") != "OK":
             self.assertIsNone(suite.poll())
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
-    @needs_managed
     def test_violated_invariant_in_tranca_aborts_the_run(self):
-        suite = self.start_long_run("^hand_over_1000_locks/tranca/", "--benchmark_repetitions=100")
+        suite = self.start_long_run(f"^hand_over/{OURS}/", "--benchmark_repetitions=100")
         deadline = time.monotonic() + 300
         while suite.poll() is None and time.monotonic() < deadline:
             self.redis("FLUSHALL")
-            self.redis("CLIENT", "KILL", "TYPE", "pubsub")  # The waiters retry and find their locks free.
         self.assertEqual(suite.returncode, 1)
         self.assertIn("invariant violated", suite.stderr.read())
 

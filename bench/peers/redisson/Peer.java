@@ -168,22 +168,12 @@ public class Peer {
         stopwatch.accept("stop");
     }
 
-    void renewals() throws InterruptedException {
-        List<RLock> held = acquireAll(newClient());
-        long interval = leaseMillis / 3;
-        Thread.sleep(interval / 2);
-        stopwatch.accept("start");
-        Thread.sleep(interval * (operations / names));
-        stopwatch.accept("stop");
-        held.forEach(this::release);
-    }
-
     /** Runs the workload and returns the result line of the protocol. */
     String run() throws InterruptedException {
         switch (pattern) {
             case "cycles", "updates", "turns" -> cycles();
             case "hand_overs" -> handOvers();
-            default -> renewals();
+            default -> throw new IllegalArgumentException("unknown pattern " + pattern);
         }
         clients.parallelStream().forEach(client -> client.shutdown(0, 1, TimeUnit.SECONDS));
 
@@ -197,7 +187,7 @@ public class Peer {
     static void warmUp(String prefix) throws InterruptedException {
         List<String> requests = List.of(
                 "cycles 64 1 64 0 120000 50000", "cycles 4 4 1 10 120000 5000", "hand_overs 1 1 500 0 120000 2000",
-                "renewals 1 1 2000 0 1500 4000", "cycles 1 1 1 0 120000 10000", "updates 1 1 1 0 120000 5000");
+                "cycles 1 1 1 0 120000 10000", "updates 1 1 1 0 120000 5000");
         for (int round = 0; round < 2; ++round)
             for (String request : requests) new Peer(request + " " + prefix, event -> {}).run();
     }

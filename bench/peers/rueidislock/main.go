@@ -206,18 +206,6 @@ func (t *trial) handOvers() {
 	notify("stop")
 }
 
-func (t *trial) renewals() {
-	releases := t.acquireAll(t.newClient())
-	interval := t.lease / 3
-	time.Sleep(interval / 2)
-	notify("start")
-	time.Sleep(interval * time.Duration(t.operations/t.names))
-	notify("stop")
-	for _, release := range releases {
-		release()
-	}
-}
-
 func (t *trial) printResults() {
 	var counts []int
 	for _, latencies := range t.latencies {
@@ -247,7 +235,7 @@ func main() {
 		t.section *= time.Microsecond
 		t.lease *= time.Millisecond
 		t.latencies = make([][]time.Duration, t.threads)
-		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "renewals": t.renewals, "updates": t.updates, "turns": t.cycles}[t.pattern]()
+		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "updates": t.updates, "turns": t.cycles}[t.pattern]()
 		for _, locker := range t.lockers {
 			locker.Close()
 		}
