@@ -19,7 +19,7 @@ add_compile_options(${TRANCA_PROGRAM_FLAGS})
 add_library(
   tranca_bench_support STATIC
   support/raw_hiredis.cpp
-  support/child_process.cpp
+  support/coprocess.cpp
   support/market.cpp
   support/meter.cpp
   support/peer.cpp

@@ -51,7 +51,7 @@ std::list<peer> find_peers() {
 
 pid_t peer::pid() { return process().pid(); }
 
-child_process& peer::process() {
+coprocess& peer::process() {
     if (process_) return *process_;
     auto* const file = std::tmpfile();
     if (file == nullptr) throw std::runtime_error("cannot create a temporary file");

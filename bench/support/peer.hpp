@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "support/child_process.hpp"
+#include "support/coprocess.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {
@@ -34,13 +34,13 @@ public:
 
 private:
     [[nodiscard]] std::string last_error_output() const;
-    child_process& process();
+    coprocess& process();
     std::string read_line();
     void expect(const std::string& word);
 
     std::filesystem::path program_;
     std::shared_ptr<std::FILE> error_output_;
-    std::optional<child_process> process_;
+    std::optional<coprocess> process_;
     std::map<std::string, std::string> failures_;
     int timeouts_ = 0;
 };

@@ -6,7 +6,7 @@
 
 #include <tranca/options.hpp>
 
-#include "support/child_process.hpp"
+#include "support/coprocess.hpp"
 
 namespace tranca::bench {
 
@@ -25,7 +25,7 @@ public:
     [[nodiscard]] const connection_options& where() const { return where_; }
 
 private:
-    child_process process_{{program_path, std::string{relay_option}}};
+    coprocess process_{{program_path, std::string{relay_option}}};
     connection_options where_;
 };
 

@@ -15,7 +15,7 @@
 
 #include <fmt/format.h>
 
-#include "support/child_process.hpp"
+#include "support/coprocess.hpp"
 #include "support/raw_connection.hpp"
 #include "support/relay.hpp"
 
@@ -72,7 +72,7 @@ private:
 
     std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
     connection_options where_ = with_long_timeouts({});
-    std::optional<child_process> process_;
+    std::optional<coprocess> process_;
     std::string last_log_line_ = "is it installed?";
 };
 

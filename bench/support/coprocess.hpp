@@ -13,14 +13,14 @@
 
 namespace tranca::bench {
 
-class child_process {
+class coprocess {
 public:
     /// Starts a program from PATH, with its standard input and output connected to this object. Standard error is
     /// redirected to `error_output` unless that is null.
-    explicit child_process(std::vector<std::string> arguments, std::FILE* error_output = nullptr);
-    ~child_process();
-    child_process(const child_process&) = delete;
-    child_process& operator=(const child_process&) = delete;
+    explicit coprocess(std::vector<std::string> arguments, std::FILE* error_output = nullptr);
+    ~coprocess();
+    coprocess(const coprocess&) = delete;
+    coprocess& operator=(const coprocess&) = delete;
 
     [[nodiscard]] pid_t pid() const { return pid_; }
 

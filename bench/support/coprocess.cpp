@@ -1,4 +1,4 @@
-#include "support/child_process.hpp"
+#include "support/coprocess.hpp"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -14,7 +14,7 @@
 
 namespace tranca::bench {
 
-child_process::child_process(std::vector<std::string> arguments, std::FILE* error_output) {
+coprocess::coprocess(std::vector<std::string> arguments, std::FILE* error_output) {
     std::vector<char*> argv;
     for (auto& argument : arguments)
         argv.push_back(argument.data());
@@ -38,22 +38,22 @@ child_process::child_process(std::vector<std::string> arguments, std::FILE* erro
     socket_ = fdopen(sockets[0], "r");
 }
 
-child_process::~child_process() {
+coprocess::~coprocess() {
     kill(-pid_, SIGKILL);  // The process group may not exist yet, so the process is also killed directly.
     kill(pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
     std::fclose(socket_);
 }
 
-void child_process::write_line(const std::string& line) const { dprintf(fileno(socket_), "%s\n", line.c_str()); }
+void coprocess::write_line(const std::string& line) const { dprintf(fileno(socket_), "%s\n", line.c_str()); }
 
-void child_process::set_read_timeout(std::chrono::seconds timeout) {
+void coprocess::set_read_timeout(std::chrono::seconds timeout) {
     read_timeout_ = timeout;
     const timeval value{timeout.count(), 0};
     setsockopt(fileno(socket_), SOL_SOCKET, SO_RCVTIMEO, &value, sizeof value);
 }
 
-std::optional<std::string> child_process::read_line() {
+std::optional<std::string> coprocess::read_line() {
     std::string line;
     for (auto deadline = clock::now() + read_timeout_; clock::now() < deadline;) {
         const int character = std::fgetc(socket_);
