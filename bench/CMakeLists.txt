@@ -14,7 +14,7 @@ if(NOT benchmark_FOUND OR NOT TARGET fmt::fmt)
   return()
 endif()
 
-add_compile_options(${TRANCA_PROGRAM_FLAGS})
+include("${PROJECT_SOURCE_DIR}/tests/support/launcher.cmake")
 
 add_library(
   tranca_bench_support STATIC
@@ -31,18 +31,10 @@ add_library(
   support/workload.cpp)
 target_include_directories(tranca_bench_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(tranca_bench_support PUBLIC cxx_std_20)
-target_link_libraries(tranca_bench_support PUBLIC tranca::tranca fmt::fmt benchmark::benchmark)
+target_link_libraries(tranca_bench_support PUBLIC tranca::tranca tranca_launcher fmt::fmt benchmark::benchmark)
 tranca_system_flags(tranca_bench_support)
 tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
-
-# Some versions of libc++ have std::jthread only with a flag.
-if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  tranca_check_stop_token()
-  if(NOT TRANCA_HAS_STOP_TOKEN)
-    target_compile_options(tranca_bench_support PUBLIC -fexperimental-library)
-  endif()
-endif()
 
 file(GLOB suite CONFIGURE_DEPENDS suite/*.cpp)
 add_executable(tranca_bench support/main.cpp ${suite})

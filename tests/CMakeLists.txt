@@ -23,7 +23,7 @@ set(environment
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:atexit_sleep_ms=0")
 if(TRANCA_SANITIZE STREQUAL "thread")
-  # In the child of a fork, the stacks of the parent's threads stay mapped: see use_new_stacks() in support/process.cpp.
+  # In the child of a fork, the stacks of the parent's threads stay mapped: see support/child_process.cpp.
   list(APPEND environment "GLIBC_TUNABLES=glibc.pthread.stack_cache_size=1073741824")
 endif()
 if(TRANCA_TEST_PYTHON)

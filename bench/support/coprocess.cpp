@@ -1,47 +1,29 @@
 #include "support/coprocess.hpp"
 
-#include <fcntl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <csignal>
 #include <system_error>
 
+#include "support/socket.hpp"
 #include "support/suite.hpp"
-#include "support/system.hpp"
 
 namespace tranca::bench {
 
-coprocess::coprocess(std::vector<std::string> arguments, std::FILE* error_output) {
-    std::vector<char*> argv;
-    for (auto& argument : arguments)
-        argv.push_back(argument.data());
-    argv.push_back(nullptr);
-
+coprocess::coprocess(const std::vector<std::string>& arguments, const std::filesystem::path& error_output) {
     std::array<int, 2> sockets{};
-    if (socketpair(AF_UNIX, SOCK_STREAM, 0, sockets.data()) != 0 || (pid_ = fork()) < 0)
+    if (socketpair(AF_UNIX, SOCK_STREAM, 0, sockets.data()) != 0)
         throw std::system_error(errno, std::generic_category(), "cannot start " + arguments.front());
-    for (const int socket : sockets)
-        fcntl(socket, F_SETFD, FD_CLOEXEC);
-    if (pid_ == 0) {
-        exit_with_parent();
-        setpgid(0, 0);  // Ctrl-C must reach only the suite, which still needs its servers to clean up.
-        dup2(sockets[1], STDIN_FILENO);
-        dup2(sockets[1], STDOUT_FILENO);
-        if (error_output != nullptr) dup2(fileno(error_output), STDERR_FILENO);
-        execvp(argv[0], argv.data());
-        _exit(127);
-    }
-    close(sockets[1]);
-    socket_ = fdopen(sockets[0], "r");
+    const testing::unique_fd ours{sockets[0]};
+    const testing::unique_fd theirs{sockets[1]};
+    process_ = testing::process::start(arguments, {.output = error_output, .channel = theirs.get()});
+    socket_ = fdopen(dup(ours.get()), "r");
 }
 
 coprocess::~coprocess() {
-    kill(-pid_, SIGKILL);  // The process group may not exist yet, so the process is also killed directly.
-    kill(pid_, SIGKILL);
-    waitpid(pid_, nullptr, 0);
+    kill(-pid(), SIGKILL);
     std::fclose(socket_);
 }
 

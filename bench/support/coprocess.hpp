@@ -1,28 +1,30 @@
 #pragma once
 
-// Runs a redis-server, a peer or the relay as a child process. The child is killed by the destructor and, on Linux,
-// when the suite dies.
+// Exchanges lines of text with a child process, which is a peer or the relay. The destructor kills its process group.
 
 #include <sys/types.h>
 
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "support/process.hpp"
 
 namespace tranca::bench {
 
 class coprocess {
 public:
     /// Starts a program from PATH, with its standard input and output connected to this object. Standard error is
-    /// redirected to `error_output` unless that is null.
-    explicit coprocess(std::vector<std::string> arguments, std::FILE* error_output = nullptr);
+    /// appended to `error_output` unless that is empty.
+    explicit coprocess(const std::vector<std::string>& arguments, const std::filesystem::path& error_output = {});
     ~coprocess();
     coprocess(const coprocess&) = delete;
     coprocess& operator=(const coprocess&) = delete;
 
-    [[nodiscard]] pid_t pid() const { return pid_; }
+    [[nodiscard]] pid_t pid() const { return process_.pid(); }
 
     void write_line(const std::string& line) const;
 
@@ -35,7 +37,7 @@ public:
     [[nodiscard]] std::optional<std::string> read_line();
 
 private:
-    pid_t pid_ = -1;
+    testing::process process_;
     std::FILE* socket_ = nullptr;
     std::chrono::seconds read_timeout_ = std::chrono::hours{24};
     bool has_timed_out_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <fstream>
 #include <iterator>
 #include <set>
 #include <sstream>
@@ -53,10 +54,8 @@ pid_t peer::pid() { return process().pid(); }
 
 coprocess& peer::process() {
     if (process_) return *process_;
-    auto* const file = std::tmpfile();
-    if (file == nullptr) throw std::runtime_error("cannot create a temporary file");
-    error_output_.reset(file, [](std::FILE* opened) { std::fclose(opened); });
-    process_.emplace(std::vector<std::string>{program_}, file);
+    std::filesystem::remove(error_output_);
+    process_.emplace(std::vector<std::string>{program_}, error_output_);
     process_->set_read_timeout(peer_timeout());
     const auto& server = servers_of(deployment::single).front();
     for (const auto& line :
@@ -109,12 +108,9 @@ std::optional<std::string> peer::failure_in(const std::string& workload_name) co
 }
 
 std::string peer::last_error_output() const {
-    if (!error_output_) return {};
-    auto* const file = error_output_.get();
-    std::string text(2 * max_quoted_length, ' ');  // More than is quoted, so that a password at the cut is recognized.
-    if (std::fseek(file, -std::ssize(text), SEEK_END) != 0) std::rewind(file);
-    text.resize(std::fread(text.data(), 1, text.size(), file));
-    return sanitized(std::move(text));
+    std::ostringstream text;
+    text << std::ifstream{error_output_}.rdbuf();
+    return sanitized(text.str());
 }
 
 void peer::expect(const std::string& word) {

@@ -5,11 +5,11 @@
 #include <filesystem>
 #include <list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "support/coprocess.hpp"
+#include "support/temporary_directory.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {
@@ -39,7 +39,8 @@ private:
     void expect(const std::string& word);
 
     std::filesystem::path program_;
-    std::shared_ptr<std::FILE> error_output_;
+    testing::temporary_directory directory_;
+    std::filesystem::path error_output_ = directory_ / "stderr";
     std::optional<coprocess> process_;
     std::map<std::string, std::string> failures_;
     int timeouts_ = 0;

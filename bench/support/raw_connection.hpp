@@ -1,6 +1,7 @@
 #pragma once
 
-// Raw hiredis for the baselines, without the timeouts and SIGPIPE protection of connection.
+// Raw hiredis for the baselines, without the timeouts and SIGPIPE protection of connection. The raw_client of the
+// tests would flatter tranca, because it makes additional system calls for each command and copies every reply.
 //
 //     raw_connection redis{where};
 //     redis.send({"SET", "a", "1"});                  // pipelined with the next command

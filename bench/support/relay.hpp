@@ -1,6 +1,7 @@
 #pragma once
 
 // A TCP proxy that simulates network latency without root privileges, by delaying all data from the server by 1 ms.
+// The tcp_proxy of the tests would distort the results, because it parses and records every command.
 
 #include <string_view>
 

@@ -1,11 +1,8 @@
 #include "support/servers.hpp"
 
-#include <unistd.h>
-
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
-#include <filesystem>
 #include <list>
 #include <mutex>
 #include <optional>
@@ -15,9 +12,9 @@
 
 #include <fmt/format.h>
 
-#include "support/coprocess.hpp"
 #include "support/raw_connection.hpp"
 #include "support/relay.hpp"
+#include "support/server_process.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -32,59 +29,18 @@ connection_options with_long_timeouts(connection_options where) {
     return where;
 }
 
-class temporary_server {
-public:
-    explicit temporary_server(bool in_cluster) {
-        if (mkdtemp(directory_.data()) == nullptr) throw std::runtime_error("cannot create " + directory_);
-        // This range stays below the ephemeral ports, even with the offset of 10,000 for the Cluster bus.
-        std::uniform_int_distribution<int> ports{10'000, 22'000};
-        std::random_device random;
-        for (int attempt = 0; attempt < 20; ++attempt) {
-            where_.port = ports(random);
-            if (start(in_cluster)) return;
-        }
-        std::filesystem::remove_all(directory_);
-        throw std::runtime_error("redis-server failed to start: " + last_log_line_);
-    }
-
-    ~temporary_server() {
-        process_.reset();
-        std::error_code ignored;
-        std::filesystem::remove_all(directory_, ignored);
-    }
-
-    [[nodiscard]] const connection_options& where() const { return where_; }
-    [[nodiscard]] pid_t pid() const { return process_->pid(); }
-
-private:
-    // Returns false if the server exits during startup, which usually means that its port is in use.
-    bool start(bool in_cluster) {
-        process_.emplace(std::vector<std::string>{"redis-server", "--bind", where_.host, "--port",
-                                                  std::to_string(where_.port), "--dir", directory_, "--save", "",
-                                                  "--tcp-backlog", "4096", "--cluster-enabled",
-                                                  in_cluster ? "yes" : "no", "--cluster-node-timeout", "120000"});
-        while (const auto line = process_->read_line()) {
-            if (line->find("Ready to accept connections") != std::string::npos) return true;
-            last_log_line_ = *line;
-        }
-        return false;
-    }
-
-    std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
-    connection_options where_ = with_long_timeouts({});
-    std::optional<coprocess> process_;
-    std::string last_log_line_ = "is it installed?";
-};
-
-std::list<temporary_server>& temporary_servers() {
-    static std::list<temporary_server> running;
+std::list<testing::server_process>& temporary_servers() {
+    static std::list<testing::server_process> running;
     return running;
 }
 
 std::vector<connection_options> start_servers(std::size_t count, bool in_cluster) {
-    std::vector<connection_options> servers;
-    while (servers.size() < count)
-        servers.push_back(temporary_servers().emplace_back(in_cluster).where());
+    const testing::redis_server_options options{.arguments = {"--tcp-backlog", "4096", "--cluster-enabled",
+                                                              in_cluster ? "yes" : "no", "--cluster-node-timeout",
+                                                              "120000"}};
+    std::vector servers(count, with_long_timeouts({}));
+    for (auto& where : servers)
+        where.port = temporary_servers().emplace_back(options).port();
     return servers;
 }
 
@@ -106,6 +62,7 @@ void await_cluster(connection& node) {
     }
 }
 
+// Unlike the Cluster of the tests, this one has no replicas, which would compete for the CPUs.
 std::vector<connection_options> start_cluster(std::size_t size) {
     const auto servers = start_servers(size, true);
     auto nodes = connect_to_all(servers);
@@ -164,7 +121,7 @@ std::string info_field(std::string_view info, std::string_view name) {
 
 std::optional<pid_t> process_of(const connection_options& server) {
     for (const auto& running : temporary_servers())
-        if (running.where().host == server.host && running.where().port == server.port) return running.pid();
+        if (running.tcp().host == server.host && running.port() == server.port) return running.pid();
     return std::nullopt;
 }
 

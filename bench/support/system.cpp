@@ -6,7 +6,6 @@
 #include <sys/prctl.h>
 #endif
 
-#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <stdexcept>
@@ -45,7 +44,6 @@ std::chrono::duration<double> steal_time() {
     return std::chrono::duration<double>{statistics ? ticks / static_cast<double>(sysconf(_SC_CLK_TCK)) : 0};
 }
 
-void exit_with_parent() { prctl(PR_SET_PDEATHSIG, SIGKILL); }
 void use_precise_timers() { prctl(PR_SET_TIMERSLACK, 1); }
 
 void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> timeout) {
@@ -59,7 +57,6 @@ static std::vector<std::size_t> allowed_cpus() { return {}; }
 static void set_affinity(pid_t, std::span<const std::size_t>) {}
 
 std::chrono::duration<double> steal_time() { return {}; }
-void exit_with_parent() {}
 void use_precise_timers() {}
 
 void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> timeout) {

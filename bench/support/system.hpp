@@ -13,9 +13,6 @@
 
 namespace tranca::bench {
 
-/// On Linux, arranges for this process to be killed when its parent exits.
-void exit_with_parent();
-
 /// On Linux, minimizes the timer slack of this thread, which is 50 us by default.
 void use_precise_timers();
 

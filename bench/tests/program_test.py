@@ -126,8 +126,8 @@ class WholeSuite(unittest.TestCase):
         marked = [line.split(" *")[0] for line in lines if " *" in line]
         self.assertEqual(marked, ["px_lock", "1/1 WATCH", "8 threads, separate locks"])
 
-    def test_temporary_servers_leave_no_files(self):
-        self.assertEqual(list(self.directory.iterdir()), [self.path])
+    def test_temporary_servers_leave_only_their_port_reservations(self):
+        self.assertCountEqual(self.directory.iterdir(), [self.path, self.directory / "tranca-test-ports"])
 
 
 class ExternalServer(unittest.TestCase):

@@ -1,18 +1,16 @@
 #include "support/process.hpp"
 
 #include <fcntl.h>
-#include <gtest/gtest.h>
-#include <pthread.h>
 #include <signal.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#endif
 
 #include <cerrno>
 #include <cstdio>
-#include <exception>
-#include <fstream>
 #include <iostream>
 #include <mutex>
 #include <system_error>
@@ -20,7 +18,6 @@
 
 #include "support/deadline.hpp"
 #include "support/poll_thread.hpp"
-#include "support/sanitizer_locks.hpp"
 #include "support/socket.hpp"
 
 namespace tranca::testing {
@@ -32,15 +29,19 @@ namespace {
 
 // Makes the kernel kill this child when its parent dies, and exits if the parent has died already.
 void die_with(pid_t parent) {
+#ifdef __linux__
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+#endif
     if (::getppid() != parent) ::_exit(127);
 }
 
 // Sets close-on-exec on all but the standard descriptors, so that a server cannot keep the test's connections open.
 void close_the_rest_on_exec() {
+#ifdef SYS_close_range
     constexpr unsigned first = 3;
     constexpr unsigned on_exec = 4;  // CLOSE_RANGE_CLOEXEC
     if (::syscall(SYS_close_range, first, ~0U, on_exec) == 0) return;
+#endif
     for (int fd = 3; fd < 4096; ++fd)
         ::fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
@@ -49,6 +50,7 @@ struct program {
     std::vector<char*> words;
     const char* directory;
     int output;
+    int channel;
     int failure;  // The write end of a pipe that receives errno if exec fails.
     pid_t parent;
 };
@@ -58,13 +60,17 @@ struct program {
     die_with(what.parent);
     ::setpgid(0, 0);  // Ctrl-C should reach only the test process, whose children then die with it.
     sigset_t none;
-    ::sigemptyset(&none);
+    sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
     ::signal(SIGPIPE, SIG_DFL);
     ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
     if (what.output >= 0) {
         ::dup2(what.output, STDOUT_FILENO);
         ::dup2(what.output, STDERR_FILENO);
+    }
+    if (what.channel >= 0) {
+        ::dup2(what.channel, STDIN_FILENO);
+        ::dup2(what.channel, STDOUT_FILENO);
     }
     close_the_rest_on_exec();
     if (*what.directory == '\0' || ::chdir(what.directory) == 0) ::execvp(what.words.front(), what.words.data());
@@ -79,6 +85,8 @@ unique_fd open_output(const std::filesystem::path& path) {
     if (!fd) fail("open " + path.string());
     return fd;
 }
+
+#ifdef __linux__
 
 bool on_main_thread() { return ::syscall(SYS_gettid) == ::getpid(); }
 
@@ -100,42 +108,11 @@ pid_t on_long_lived_thread(const std::function<pid_t()>& job) {
     return on_main_thread() ? job() : long_lived_thread().run([&job] { return job(); });
 }
 
-bool expectation_failed() {
-    const auto* const result = ::testing::UnitTest::GetInstance()->current_test_info();
-    return result != nullptr && result->result()->Failed();
-}
+#else
 
-// In a forked child, ThreadSanitizer assumes that the parent's threads still exist and aborts if a new thread reuses
-// one of their stacks. Increasing the stack size prevents that reuse.
-void use_new_stacks() {
-    pthread_attr_t attributes;
-    std::size_t size = 0;
-    if (!thread_sanitizer || ::pthread_getattr_default_np(&attributes) != 0) return;
-    ::pthread_attr_getstacksize(&attributes, &size);
-    ::pthread_attr_setstacksize(&attributes, size + 1'048'576);
-    ::pthread_setattr_default_np(&attributes);
-    ::pthread_attr_destroy(&attributes);
-}
+pid_t on_long_lived_thread(const std::function<pid_t()>& job) { return job(); }
 
-// Runs `body` in the forked child and returns the exit status.
-int run(const std::function<int()>& body) noexcept {
-    int status = 0;
-    const bool failed_before = expectation_failed();
-    use_new_stacks();
-    try {
-        status = body();
-        if (!failed_before && expectation_failed()) status = child_process::failed;
-    } catch (const std::exception& error) {
-        std::cerr << "a child process threw: " << error.what() << '\n';
-        status = child_process::threw;
-    } catch (...) {
-        std::cerr << "a child process threw an unknown exception\n";
-        status = child_process::threw;
-    }
-    std::cout.flush();
-    std::fflush(nullptr);
-    return status;
-}
+#endif
 
 }  // namespace
 
@@ -163,11 +140,11 @@ process::~process() {
 process process::start(const std::vector<std::string>& words, const options& settings) {
     const unique_fd output = open_output(settings.output);
     int ends[2];
-    if (::pipe2(ends, O_CLOEXEC) != 0) fail("pipe");
+    if (::pipe(ends) != 0) fail("pipe");
     const unique_fd reading{ends[0]};
     unique_fd writing{ends[1]};
 
-    program what{{}, settings.directory.c_str(), output.get(), writing.get(), ::getpid()};
+    program what{{}, settings.directory.c_str(), output.get(), settings.channel, writing.get(), ::getpid()};
     for (const auto& word : words)
         what.words.push_back(const_cast<char*>(word.c_str()));
     what.words.push_back(nullptr);
@@ -196,7 +173,7 @@ process process::fork(const std::function<int()>& body) {
         const pid_t pid = ::fork();
         if (pid == 0) {
             die_with(parent);
-            ::_exit(run(body));
+            ::_exit(body());
         }
         return pid;
     });

@@ -4,8 +4,8 @@
 //     server.freeze();
 //     server.resume();
 //
-// The kernel also kills the child if the test process dies, even from SIGKILL. A handle that was inherited through
-// fork() does nothing.
+// Linux also kills the child if its parent dies, even from SIGKILL. A handle that was inherited through fork()
+// does nothing.
 #pragma once
 
 #include <sys/types.h>
@@ -58,6 +58,7 @@ struct exit_status {
 struct process_options {
     std::filesystem::path output{};     // Receives stdout and stderr in append mode. Inherited if empty.
     std::filesystem::path directory{};  // The working directory. Inherited if empty.
+    int channel{-1};  // A socket that becomes stdin and stdout, which leaves only stderr for `output`.
 };
 
 class process {
@@ -96,7 +97,7 @@ private:
 
 // Runs a function in a forked process.
 //
-//     child_process holder{[&] { client redis{url}; EXPECT_TRUE(mutex(redis, "a").try_acquire()); }};
+//     child_process holder{[&] { connection redis{url}; EXPECT_TRUE(px_lock(redis, "a").try_acquire()); }};
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //
 // The function may return an exit status. An exception is printed to stderr and results in status 101, and a failed
@@ -108,15 +109,21 @@ public:
     static constexpr int failed = 102;
 
     template <typename Body>
-    explicit child_process(Body body)
-        : process{fork([&body] {
-              if constexpr (std::is_void_v<std::invoke_result_t<Body&>>) {
-                  body();
-                  return 0;
-              } else {
-                  return static_cast<int>(body());
-              }
-          })} {}
+    explicit child_process(Body body) : process{fork([&body] { return run([&body] { return status_of(body); }); })} {}
+
+private:
+    template <typename Body>
+    static int status_of(Body& body) {
+        if constexpr (std::is_void_v<std::invoke_result_t<Body&>>) {
+            body();
+            return 0;
+        } else {
+            return static_cast<int>(body());
+        }
+    }
+
+    // Runs `body` in the forked child and returns the exit status.
+    static int run(const std::function<int()>& body) noexcept;
 };
 
 [[nodiscard]] inline std::optional<exit_status> exited(int code) { return exit_status{false, code}; }

@@ -1,17 +1,13 @@
 #include "support/redis_server.hpp"
 
 #include <gtest/gtest.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <exception>
-#include <fstream>
 #include <iostream>
 #include <map>
-#include <sstream>
 #include <stdexcept>
 
 #include "support/deadline.hpp"
@@ -42,90 +38,11 @@ std::filesystem::path log_directory() {
                                                 : std::filesystem::temp_directory_path() / "tranca-test-logs";
 }
 
-// Returns the server's reply to PING, or an empty string if there is none.
-std::string ping_reply(const address& where) {
-    try {
-        const unique_fd link = connect_to(where);
-        send_all(link, "PING\r\n");
-        const timeval limit{.tv_sec = 5, .tv_usec = 0};
-        ::setsockopt(link.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-        std::array<char, 256> buffer{};
-        const ssize_t got = ::recv(link.get(), buffer.data(), buffer.size(), 0);
-        return {buffer.data(), got > 0 ? static_cast<std::size_t>(got) : 0};
-    } catch (const std::system_error&) {
-        return {};
-    }
-}
-
 }  // namespace
 
-redis_server::redis_server(options settings) : settings_{std::move(settings)} {
-    for (int attempt = 0; attempt < 20; ++attempt) {
-        port_ = free_port();
-        if (settings_.tls != nullptr) tls_port_ = free_port();
-        if (launch({}, readiness::serves)) return;
-        std::filesystem::remove(home_ / "redis.log");
-    }
-    throw std::runtime_error{"could not find a free port for redis-server"};
-}
-
 redis_server::~redis_server() {
-    process_ = {};  // No clean shutdown is needed, because the data directory is about to be removed.
+    sigkill();  // No clean shutdown is needed, because the data directory is about to be removed.
     keep_log();
-}
-
-std::vector<std::string> redis_server::command_line(const std::vector<std::string>& more) const {
-    std::vector<std::string> words{chosen_server(),
-                                   "--port",
-                                   std::to_string(port_),
-                                   "--unixsocket",
-                                   unix_socket().path,
-                                   "--dir",
-                                   home_.path(),
-                                   "--save",
-                                   "",
-                                   "--appendonly",
-                                   "no",
-                                   "--daemonize",
-                                   "no",
-                                   "--loglevel",
-                                   "notice",
-                                   "--bind",
-                                   "127.0.0.1"};
-    if (has_ipv6()) words.emplace_back("::1");  // Redis 6.0 has no syntax for an optional address.
-    const auto add = [&words](const std::vector<std::string>& extra) {
-        words.insert(words.end(), extra.begin(), extra.end());
-    };
-    if (settings_.tls != nullptr) {
-        add({"--tls-port", std::to_string(tls_port_), "--tls-ca-cert-file", settings_.tls->ca(), "--tls-cert-file",
-             settings_.tls->server_certificate(), "--tls-key-file", settings_.tls->server_key(), "--tls-auth-clients",
-             settings_.tls_client_certificate ? "yes" : "no"});
-    }
-    if (!settings_.password.empty()) add({"--requirepass", settings_.password});
-    add(settings_.arguments);
-    add(more);
-    return words;
-}
-
-bool redis_server::launch(const std::vector<std::string>& more, readiness until) {
-    process_ = process::start(command_line(more), {.output = home_ / "redis.log", .directory = home_.path()});
-    const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready(until) || !process_.running(); });
-    if (settled && process_.running()) return true;
-    const std::string output = log();
-    process_.sigkill();
-    if (output.find("ddress already in use") != std::string::npos) return false;
-    throw std::runtime_error{"redis-server did not start; its log:\n" + output};
-}
-
-bool redis_server::ready(readiness until) const {
-    const auto output = ping_reply(unix_socket());
-    return !output.empty() && (until == readiness::replies || !output.starts_with("-LOADING"));
-}
-
-void redis_server::start_again(const std::vector<std::string>& more, readiness until) {
-    process_.sigkill();
-    if (!launch(more, until))
-        throw std::runtime_error{"port " + std::to_string(port_) + " was taken while the server was down"};
 }
 
 std::string redis_server::authority() const {
@@ -147,21 +64,7 @@ std::string redis_server::tls_url() const {
     return "rediss://" + authority() + tls().text();
 }
 
-std::string redis_server::ipv6_url() const { return "redis://" + authority() + "[::1]:" + std::to_string(port_); }
-
-bool redis_server::has_ipv6() const try {
-    return static_cast<bool>(listen_on(address::tcp(0, "::1")));
-} catch (const std::exception&) {
-    return false;
-}
-
-address redis_server::unix_socket() const { return address::unix_socket(home_ / "redis.sock"); }
-
-std::string redis_server::log() const {
-    std::ostringstream text;
-    text << std::ifstream{home_ / "redis.log"}.rdbuf();
-    return text.str();
-}
+std::string redis_server::ipv6_url() const { return "redis://" + authority() + "[::1]:" + std::to_string(port()); }
 
 redis_value redis_server::command(const command_args& words) {
     const std::lock_guard lock{control_mutex_};
@@ -195,9 +98,9 @@ void redis_server::set_password(const std::string& password) {
 }
 
 void redis_server::clear() {
-    process_.resume();
-    if (!process_.running()) start_again();
-    command({"CLIENT", "UNPAUSE"});  // May fail, because the core is also tested on Redis 6.0, which lacks it.
+    resume();
+    if (!running()) start_again();
+    command({"CLIENT", "UNPAUSE"});  // May fail, because Redis 6.0 lacks it.
     // A client from the previous test may still be releasing locks in the background.
     static_cast<void>(eventually(std::chrono::seconds{2}, [&] { return foreign_connections() == 0; }));
     checked_command({"FLUSHALL"});
@@ -212,10 +115,10 @@ void redis_server::keep_log() const noexcept {
     // GoogleTest records an exception as a failure only after the test's local servers have been destroyed.
     const bool wanted = has_failed || std::uncaught_exceptions() > 0;
     try {
-        if (!wanted || !std::filesystem::exists(home_ / "redis.log")) return;
-        const auto name = "redis-" + std::to_string(::getpid()) + "-" + std::to_string(port_) + ".log";
+        if (!wanted || !std::filesystem::exists(directory() / "redis.log")) return;
+        const auto name = "redis-" + std::to_string(::getpid()) + "-" + std::to_string(port()) + ".log";
         std::filesystem::create_directories(log_directory());
-        std::filesystem::copy_file(home_ / "redis.log", log_directory() / name,
+        std::filesystem::copy_file(directory() / "redis.log", log_directory() / name,
                                    std::filesystem::copy_options::overwrite_existing);
         std::cerr << "redis-server log: " << (log_directory() / name).string() << '\n';
     } catch (const std::exception& error) {
@@ -242,11 +145,6 @@ bool wants_all_primitives() { return std::getenv("TRANCA_TEST_ALL_PRIMITIVES") !
 std::string chosen_deployment() {
     const char* const chosen = std::getenv("TRANCA_TEST_DEPLOYMENT");
     return chosen != nullptr ? chosen : "";
-}
-
-std::string chosen_server() {
-    const char* const chosen = std::getenv("TRANCA_TEST_SERVER");
-    return chosen != nullptr && *chosen != '\0' ? chosen : "redis-server";
 }
 
 std::vector<std::string> fast_replication() {

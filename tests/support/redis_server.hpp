@@ -1,12 +1,10 @@
-// Runs a private redis-server process that listens on a Unix socket and a loopback port.
+// A server_process for tests, with its URLs and a connection for commands.
 //
 //     redis_server server;                                    // or {{.password = "secret"}}
-//     tranca::managed::client redis{server.url()};
+//     connection redis{server.url()};
 //     server.freeze();
 //
-// The server is ready when the constructor returns. The destructor kills it and removes its directory, but if the test
-// has failed, it saves the log and prints the path. The executable is `redis-server` from PATH unless
-// TRANCA_TEST_SERVER names another. Persistence is off unless `arguments` enables it.
+// If the test has failed, the destructor saves the log and prints its path.
 #pragma once
 
 #include <chrono>
@@ -19,31 +17,15 @@
 #include <string_view>
 #include <vector>
 
-#include "support/process.hpp"
 #include "support/raw_client.hpp"
-#include "support/socket.hpp"
-#include "support/temporary_directory.hpp"
-#include "support/tls_certificates.hpp"
+#include "support/server_process.hpp"
 
 namespace tranca::testing {
 
-struct redis_server_options {
-    std::vector<std::string> arguments{};  // Extra arguments, such as {"--appendonly", "yes"}.
-    std::string password{};                // --requirepass
-    const tls_certificates* tls{nullptr};  // Opens an additional TLS port. Must outlive the server.
-    bool tls_client_certificate{false};    // Requires a client certificate on the TLS port.
-};
-
-enum class readiness { serves, replies };  // With `replies`, a server that is still loading counts as ready.
-
-class redis_server {
+class redis_server : public server_process {
 public:
-    using options = redis_server_options;
-
-    explicit redis_server(options settings = {});
+    explicit redis_server(options settings = {}) : server_process{std::move(settings)} {}
     ~redis_server();
-    redis_server(const redis_server&) = delete;
-    redis_server& operator=(const redis_server&) = delete;
 
     // The URLs include the server's password, if it has one.
     [[nodiscard]] std::string url(int database = 0) const;  // redis://127.0.0.1:PORT[/DB]
@@ -51,21 +33,6 @@ public:
     [[nodiscard]] std::string unix_url() const;  // unix:///.../redis.sock
     [[nodiscard]] std::string tls_url() const;   // rediss://127.0.0.1:PORT
     [[nodiscard]] std::string ipv6_url() const;  // redis://[::1]:PORT
-    [[nodiscard]] address tcp() const { return address::tcp(port_); }
-    [[nodiscard]] address unix_socket() const;
-    [[nodiscard]] address tls() const { return address::tcp(tls_port_); }
-    [[nodiscard]] std::uint16_t port() const { return port_; }
-    [[nodiscard]] bool has_ipv6() const;  // Returns false if the machine has no IPv6 loopback address.
-
-    // Process control. start_again() reuses the port and directory, and applies `more` arguments to that run only.
-    void freeze() { process_.freeze(); }
-    void resume() { process_.resume(); }
-    void sigkill() { process_.sigkill(); }
-    void start_again(const std::vector<std::string>& more = {}, readiness until = readiness::serves);
-    void restart() { sigkill(), start_again(); }
-    [[nodiscard]] bool running() { return process_.running(); }
-    [[nodiscard]] std::filesystem::path directory() const { return home_.path(); }
-    [[nodiscard]] std::string log() const;
 
     // command() and checked_command() are thread-safe. They share a Unix socket, and reconnect as needed.
     redis_value command(const command_args& words);
@@ -76,17 +43,9 @@ public:
     void clear();                                    // Resumes the server and clears keys, scripts and statistics.
 
 private:
-    bool launch(const std::vector<std::string>& more, readiness until);  // Returns false if a port is in use.
-    [[nodiscard]] std::vector<std::string> command_line(const std::vector<std::string>& more) const;
-    [[nodiscard]] bool ready(readiness until) const;
     [[nodiscard]] std::string authority() const;
     void keep_log() const noexcept;
 
-    options settings_;
-    temporary_directory home_;
-    std::uint16_t port_{0};
-    std::uint16_t tls_port_{0};
-    process process_;
     std::mutex control_mutex_;
     std::optional<raw_client> control_;
 };
@@ -99,9 +58,6 @@ redis_server& empty_server(std::size_t index = 0);
 
 // Returns true if `tests/run --all-primitives` selected every primitive instead of a sample.
 [[nodiscard]] bool wants_all_primitives();
-
-// Returns the value of TRANCA_TEST_SERVER, or "redis-server" by default.
-[[nodiscard]] std::string chosen_server();
 
 // Returns server arguments that speed up the initial synchronization of a replica.
 [[nodiscard]] std::vector<std::string> fast_replication();

@@ -1,4 +1,4 @@
-// Makes fork() safe under the AddressSanitizer of clang 16 and older. Only process.cpp includes this header.
+// Makes fork() safe under the AddressSanitizer of clang 16 and older. Only child_process.cpp includes this header.
 //
 // Those versions do not lock the allocator around fork(). If another thread holds that lock during the fork, it stays
 // held in the child, whose next thread then deadlocks on startup. ThreadSanitizer has the same problem, but does not

@@ -66,8 +66,9 @@ socket_name name_of(const address& where) {
 }
 
 unique_fd new_socket(int family) {
-    unique_fd fd{::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+    unique_fd fd{::socket(family, SOCK_STREAM, 0)};
     if (!fd) throw_errno("socket");
+    ::fcntl(fd.get(), F_SETFD, FD_CLOEXEC);  // macOS has no SOCK_CLOEXEC.
     return fd;
 }
 
@@ -158,8 +159,10 @@ unique_fd connect_to(const address& where) {
 }
 
 unique_fd accept_from(const unique_fd& listener) {
-    unique_fd fd{::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC)};
-    if (fd) set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    unique_fd fd{::accept(listener.get(), nullptr, nullptr)};
+    if (!fd) return fd;
+    ::fcntl(fd.get(), F_SETFD, FD_CLOEXEC);
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     return fd;
 }
 
