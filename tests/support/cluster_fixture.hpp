@@ -2,14 +2,14 @@
 // healthy, empty state before each test.
 //
 //     using ClusterSlots = cluster_fixture;
-//     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
+//     TEST_F(ClusterSlots, AreFound) { const px_lock lock{redis, name_at(1)}; ... }
 #pragma once
 
 #include "support/cluster_set.hpp"
 
 namespace tranca::testing {
 
-/// Returns the hash slot of a key, like CLUSTER KEYSLOT. The tests of the core cannot use the library's function.
+/// Returns the hash slot of a key, like CLUSTER KEYSLOT.
 [[nodiscard]] inline unsigned key_slot(std::string_view key) {
     const auto open = key.find('{'), close = key.find('}', open);
     if (close != key.npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
@@ -43,11 +43,6 @@ protected:
     }
     void move_elsewhere(const std::string& name) {
         set.move_slot(key_slot(name), set.index_of(master_other_than(owner_of(name))));
-    }
-
-    [[nodiscard]] static bool has_a_waiter(const redis_server& server) {
-        auto raw = server.raw();
-        return raw.keys("*}:*tickets").size() == 1;
     }
 
     cluster_set& set;

@@ -1,7 +1,7 @@
 // Runs a Redis Cluster of three masters and three replicas on free loopback ports.
 //
 //     cluster_set set{1'500ms};
-//     client redis{set.url()};
+//     connection redis{set.url()};
 //     auto& dead = set.owner_of(866);
 //     dead.sigkill();
 //     set.wait_for_failover(dead, 866);

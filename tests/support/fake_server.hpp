@@ -1,7 +1,7 @@
 // A fake Redis server whose replies are scripted by the test.
 //
 //     fake_server server{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
-//     client redis{server.url()};
+//     connection redis{server.url()};
 //     EXPECT_LE(server.commands(named("EVALSHA")), 2u);
 //
 // The responder runs in the server's thread, one command at a time.

@@ -2,7 +2,7 @@
 //
 //     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
 //     const auto proxy = real_proxy::twemproxy({first.tcp(), second.tcp()});
-//     tranca::managed::client redis{proxy.url()};
+//     connection redis{proxy.url()};
 //
 // The proxy is ready for connections when the factory function returns, and the destructor kills it.
 #pragma once
@@ -19,9 +19,6 @@ namespace tranca::testing {
 
 /// Returns true if the program is in PATH or in /usr/sbin.
 [[nodiscard]] bool is_installed(const std::string& program);
-
-/// Returns the value of TRANCA_TEST_DEPLOYMENT; see contract/deployment.hpp.
-[[nodiscard]] std::string chosen_deployment();
 
 enum class hash_tags { respected, ignored };
 

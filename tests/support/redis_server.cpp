@@ -11,7 +11,6 @@
 #include <stdexcept>
 
 #include "support/deadline.hpp"
-#include "support/real_proxy.hpp"
 #include "support/socket.hpp"
 
 namespace tranca::testing {
@@ -126,25 +125,11 @@ void redis_server::keep_log() const noexcept {
     }
 }
 
-redis_server& shared_server(std::size_t index) {
-    static const command_args without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
-    static std::map<std::size_t, redis_server> servers;
-    const redis_server::options settings{.arguments =
-                                             chosen_deployment() == "no_channels" ? without_channels : command_args{}};
-    return servers.try_emplace(index, settings).first->second;
-}
-
 redis_server& empty_server(std::size_t index) {
-    auto& server = shared_server(index);
+    static std::map<std::size_t, redis_server> servers;
+    auto& server = servers.try_emplace(index).first->second;
     server.clear();
     return server;
-}
-
-bool wants_all_primitives() { return std::getenv("TRANCA_TEST_ALL_PRIMITIVES") != nullptr; }
-
-std::string chosen_deployment() {
-    const char* const chosen = std::getenv("TRANCA_TEST_DEPLOYMENT");
-    return chosen != nullptr ? chosen : "";
 }
 
 std::vector<std::string> fast_replication() {

@@ -50,14 +50,8 @@ private:
     std::optional<raw_client> control_;
 };
 
-// Returns one of the servers that all tests in a binary share, starting it on first use.
-redis_server& shared_server(std::size_t index);
-
-// Returns shared_server(index) after calling clear() on it.
+// Returns one of the servers that all tests in a binary share, after calling clear(). Starts it on first use.
 redis_server& empty_server(std::size_t index = 0);
-
-// Returns true if `tests/run --all-primitives` selected every primitive instead of a sample.
-[[nodiscard]] bool wants_all_primitives();
 
 // Returns server arguments that speed up the initial synchronization of a replica.
 [[nodiscard]] std::vector<std::string> fast_replication();

@@ -1,7 +1,7 @@
 // Runs a master and its replica behind one address, for testing failovers that lose writes.
 //
 //     replica_pair pair;
-//     client redis{pair.url()};  // Connects to the current master.
+//     connection redis{pair.url()};  // Connects to the current master.
 //     pair.stop_replication();  // Later writes do not reach the replica.
 //     auto held = lock.acquire();
 //     pair.fail_over();  // The new master does not have the lock.

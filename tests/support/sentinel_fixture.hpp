@@ -2,7 +2,7 @@
 // restored to a healthy, empty state before each test.
 //
 //     using Failover = sentinel_fixture;
-//     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().sigkill(); ... }
+//     TEST_F(Failover, IsFollowed) { px_lock lock{redis, "thing"}; ... set.master().sigkill(); ... }
 #pragma once
 
 #include "support/sentinel_set.hpp"
@@ -13,12 +13,6 @@ namespace tranca::testing {
 [[nodiscard]] inline std::string master_address_reply(std::uint16_t port) {
     const auto digits = std::to_string(port);
     return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
-}
-
-/// Waits until a waiter has a ticket on this server.
-[[nodiscard]] inline bool wait_for_waiter(const redis_server& server) {
-    auto raw = server.raw();
-    return eventually(30s, [&] { return !tickets_on(raw).empty(); });
 }
 
 [[nodiscard]] inline sentinel_set& shared_set() {

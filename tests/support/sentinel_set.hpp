@@ -1,7 +1,7 @@
 // Runs a master, two replicas and three sentinels on free loopback ports.
 //
 //     sentinel_set set;
-//     client redis{set.url()};
+//     connection redis{set.url()};
 //     set.master().sigkill();
 //     set.wait_for_another_master(old_port);
 //

@@ -1,7 +1,7 @@
 // A proxy that injects network faults between a client and a server.
 //
 //     tcp_proxy proxy{server.tcp()};
-//     client redis{proxy.url()};
+//     connection redis{proxy.url()};
 //     proxy.swallow_reply("SET");  // The server executes SET, but the client sees a connection reset.
 //
 // The proxy forwards everything until a fault is set. Each fault is in effect when its function returns, but does not
