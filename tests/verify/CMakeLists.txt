@@ -1,2 +1,10 @@
-# Tests that search for bugs automatically. The mutants have their own `run` script.
+# Tests that search for bugs automatically. The mutants, models and fuzzers have their own `run` scripts.
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
+if(NOT TARGET fmt::fmt)
+  tranca_add_skipped(verify fmt)
+  return()
+endif()
+
 tranca_add_test_directories(interleave faults)

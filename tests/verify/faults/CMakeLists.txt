@@ -1,18 +1,8 @@
 # Fault-injection tests: client processes record a history under faults, and checkers search it for violations.
-find_package(CLI11 QUIET)
-find_package(nlohmann_json QUIET)
-if(NOT TARGET fmt::fmt)
-  find_package(fmt QUIET)
-endif()
-if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND OR NOT TARGET fmt::fmt)
-  tranca_add_skipped(fault_injection "CLI11, nlohmann-json or fmt")
-  return()
-endif()
-
 add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp
-                                         observer.cpp isolation.cpp linearizability.cpp)
+                                         linearizability.cpp)
 target_compile_features(tranca_faults_checker PUBLIC cxx_std_20)
-target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_json::nlohmann_json)
+target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support)
 
 tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
@@ -23,7 +13,7 @@ target_link_libraries(tranca_faults_client PUBLIC tranca::tranca tranca_faults_c
 # The client process, and the runner that starts servers and clients and injects the faults.
 add_executable(tranca_faults_worker worker_main.cpp)
 add_executable(tranca_faults environment.cpp scenarios.cpp controls.cpp nemesis.cpp runner.cpp)
-target_link_libraries(tranca_faults PRIVATE CLI11::CLI11 fmt::fmt)
+target_link_libraries(tranca_faults PRIVATE fmt::fmt)
 add_dependencies(tranca_faults tranca_faults_worker)
 
 foreach(target tranca_faults_checker tranca_faults_client tranca_faults_worker tranca_faults)
@@ -44,7 +34,3 @@ set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
 tranca_add_tests(marketplace_test marketplace_test.cpp)
 tranca_add_tests(transfers_test transfers_test.cpp)
 tranca_add_tests(orphans_test orphans_test.cpp SHARDS 2)
-
-if(TRANCA_BUILD_MANAGED)
-  include(managed/targets.cmake)
-endif()

@@ -30,20 +30,15 @@ std::vector<const attempt*> granted(const attempts& all) {
 
 testing::held_lock held_by(const attempt& acquisition) {
     using testing::mode;
-    auto numbers = acquisition.permits;
-    std::erase(numbers, -1);  // a permit without a number
-    const auto kind = !acquisition.permits.empty() ? mode::counted
-                      : acquisition.shared         ? mode::shared
-                                                   : mode::exclusive;
-    return {{acquisition.lock}, kind, acquisition.weight(), numbers};
+    const auto kind = acquisition.is_permit ? mode::counted : acquisition.shared ? mode::shared : mode::exclusive;
+    return {{acquisition.lock}, kind};
 }
 
 // Checks either the holders of semaphore permits or all other holders.
 void check_holders(const evidence& of, const reporter& report, bool have_permits) {
     for (const auto& [lock, all] : of.locks) {
         auto holders = granted(all);
-        std::erase_if(holders,
-                      [&](const attempt* acquisition) { return acquisition->permits.empty() == have_permits; });
+        std::erase_if(holders, [&](const attempt* acquisition) { return acquisition->is_permit != have_permits; });
         std::vector<testing::recorded_hold> holds;
         for (const auto* acquisition : holders)
             holds.push_back({acquisition->replied, acquisition->held_until, held_by(*acquisition)});
@@ -101,19 +96,15 @@ void check_clock(const evidence& of, const reporter& report) {
                        acquisition->id + ": its fencing token is " + std::to_string(ahead) + " us ahead");
 }
 
-using register_id = std::pair<std::string, std::int64_t>;  // lock name and permit number
-
-register_id register_of(const record& line) { return {line.lock, line.permits.empty() ? -1 : line.permits.front()}; }
-
 void check_register(const evidence& of, const reporter& report) {
-    std::map<register_id, std::uint64_t> largest_fences;
+    std::map<std::string, std::uint64_t> largest_fences;
     std::unordered_map<std::string, instant> held_until;
     for (const auto& [lock, all] : of.locks)
         for (const auto& acquisition : all)
             held_until.emplace(acquisition.id, acquisition.held_until);
     for (const auto& line : of.all) {
         if (line.operation != op::access) continue;
-        auto& largest = largest_fences[register_of(line)];
+        auto& largest = largest_fences[line.lock];
         const auto report_access = [&](const std::string& text) {
             report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
         };
@@ -131,10 +122,10 @@ void check_register(const evidence& of, const reporter& report) {
 
 // Clients only ever increment a register, so any other accepted write has overwritten an update.
 void check_updates(const evidence& of, const reporter& report) {
-    std::map<register_id, std::int64_t> values;
+    std::map<std::string, std::int64_t> values;
     for (const auto& line : of.all) {
         if (line.operation != op::access || line.phase != phase::ok || !line.writes) continue;
-        const auto previous = std::exchange(values[register_of(line)], line.value);
+        const auto previous = std::exchange(values[line.lock], line.value);
         if (line.value != previous + 1)
             report(line.lock, line.time,
                    line.attempt + " overwrote " + std::to_string(previous) + " with " + std::to_string(line.value));
@@ -159,9 +150,7 @@ violations check(const history& all, const rules& by, std::string_view only) {
         {"fenced_access", check_register},     {"no_lost_updates", check_updates},
         {"bounded_waits", check_waits},        {"truthful_results", check_results},
         {"no_leaks", check_leftovers},         {"linearizability", check_linearizability},
-        {"no_lost_leases", check_kept_leases}, {"timely_loss_reports", check_loss_reports},
-        {"no_orphaned_locks", check_owners},   {"no_starvation", check_starvation},
-        {"bounded_scripts", check_scripts}};
+        {"no_starvation", check_starvation}};
     if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
         throw std::invalid_argument{"unknown checker: " + std::string{only}};
     const evidence of{all, by};
@@ -181,17 +170,12 @@ std::vector<std::string> checkers_without_input(const history& all, const rules&
         if (std::ranges::none_of(of.locks, [](const auto& lock) { return is_searchable(lock.second); }))
             names.emplace_back("linearizability");
     }
-    if (by.isolation && std::ranges::count(all, op::owner, &record::operation) == 0)
-        names.emplace_back("no_orphaned_locks");
-    if (by.isolation && std::ranges::count(all, op::script, &record::operation) == 0)
-        names.emplace_back("bounded_scripts");
     return names;
 }
 
 totals totals_of(const history& all, const rules& by) {
     totals sum;
-    const std::set<std::string> non_fault_events{"continue", "stall",    "degraded", "recovered",
-                                                 "outage",   "restored", "restart"};
+    const std::set<std::string> non_fault_events{"continue", "stall"};
     for (const auto& line : all)
         if (line.operation == op::nemesis && !non_fault_events.contains(line.attempt)) ++sum.faults;
     const evidence of{all, by};

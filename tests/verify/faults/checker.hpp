@@ -21,26 +21,16 @@ namespace tranca::faults_test {
 
 using std::chrono::milliseconds;
 
-/// Bounds for the checkers in isolation.cpp, which add any time during which the machine was stalled.
-struct isolation_limits {
-    milliseconds ttl{900};                // the longest TTL that a client uses
-    milliseconds time_limit{250};         // the shortest timeout that a client uses
-    milliseconds loss_report{400};        // from lease expiry until lost() is triggered
-    milliseconds delay{1'000};            // extra wait for handovers and permitted overtaking
-    milliseconds recovery{700};           // time to reconnect after a gray failure or an outage
-    std::int64_t script_commands{1'500};  // the maximum number of commands in one script
-};
-
 /// The parameters that a history is checked against.
 struct rules {
-    std::int64_t limit{1};            // permits of a semaphore
-    milliseconds lateness{500};       // how long after the end of its wait an acquire may return
-    milliseconds idle{500};           // how long a lock may stay free while a client waits
-    milliseconds ahead{1'000};        // how far a fencing token may be ahead of the wall clock
-    bool exclusion_may_break{false};  // the fault destroys locks, so the register may reject a holder
-    bool search{false};               // check linearizability; requires that no lease expires
-    bool resends{false};              // replies can be lost, so a request may be executed twice
-    std::optional<isolation_limits> isolation{};
+    std::int64_t limit{1};                     // permits of a semaphore
+    milliseconds lateness{500};                // how long after the end of its wait an acquire may return
+    milliseconds idle{500};                    // how long a lock may stay free while a client waits
+    milliseconds ahead{1'000};                 // how far a fencing token may be ahead of the wall clock
+    bool exclusion_may_break{false};           // the fault destroys locks, so the register may reject a holder
+    bool search{false};                        // check linearizability; requires that no lease expires
+    bool resends{false};                       // replies can be lost, so a request may be executed twice
+    std::optional<milliseconds> overtaking{};  // for a fair lock: how much later a request may be and still win
 };
 
 struct violation {
@@ -65,7 +55,7 @@ struct totals {
     std::size_t grants{0};
     std::size_t faults{0};
     std::int64_t idle_us{0};     // the longest time that a lock was free while a client waited
-    std::int64_t stalled_ms{0};  // the time in which the machine or a server stalled
+    std::int64_t stalled_ms{0};  // the time in which the machine stalled
 };
 
 [[nodiscard]] totals totals_of(const history& all, const rules& by);

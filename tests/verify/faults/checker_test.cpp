@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 struct acquire_options {
     std::uint64_t fence{0};
     instant until{1'000};
-    std::vector<std::int64_t> permits{};
+    bool is_permit{false};
     bool shared{false};
     std::int64_t wait{1'000};
     phase outcome{phase::ok};
@@ -43,7 +43,7 @@ history acquire(const std::string& attempt, instant requested, instant replied, 
     auto& last = lines.back();
     if (how.outcome == phase::failed) last.why = "busy";
     last.fence = how.fence;
-    last.permits = how.permits;
+    last.is_permit = how.is_permit;
     last.valid_until = how.until * per_ms;
     last.wall = how.wall;
     return lines;
@@ -140,32 +140,6 @@ const auto late = acquire("a", 0, 700, {.wait = 100, .outcome = phase::failed});
 const rules search{.search = true};
 const rules search_resends{.search = true, .resends = true};
 
-// Enables the isolation checkers with the default limits: a TTL of 900 ms, and 1 s of delay for a waiter.
-const rules isolation{.isolation = isolation_limits{}};
-
-history of_attempt(op operation, phase outcome, const std::string& attempt, instant at) {
-    return {{.time = at * per_ms, .operation = operation, .phase = outcome, .lock = "lock", .attempt = attempt}};
-}
-history loss(const std::string& attempt, instant at) { return of_attempt(op::loss, phase::invoked, attempt, at); }
-history not_reported(const std::string& attempt, instant at) {
-    return of_attempt(op::loss, phase::failed, attempt, at);
-}
-history promised(history lines, instant until) {
-    lines.back().promised_until = until * per_ms;
-    return lines;
-}
-history degraded(std::int64_t process, instant from, instant to, std::int64_t thread = 0) {
-    auto lines = joined(fault("degraded", from, process), fault("recovered", to, process));
-    lines.front().thread = lines.back().thread = thread;
-    return lines;
-}
-history outage(instant from, instant to) { return joined(fault("outage", from), fault("restored", to)); }
-history owned(const std::string& token, instant from, instant to) {
-    history samples;
-    for (auto at = from; at <= to; at += 100)
-        samples.push_back({.time = at * per_ms, .operation = op::owner, .lock = "lock", .attempt = token, .target = 1});
-    return samples;
-}
 history holds_in_turn(instant from, instant to, instant length) {
     history lines;
     for (auto at = from; at < to; at += length)
@@ -173,18 +147,9 @@ history holds_in_turn(instant from, instant to, instant length) {
             joined(lines, acquire(std::to_string(at), at, at), release(std::to_string(at), at + length, at + length));
     return lines;
 }
-history throwing(const std::string& attempt, instant requested, instant replied) {
-    auto lines = acquire(attempt, requested, replied, {.outcome = phase::failed});
-    lines.back().why = "no reply in time";
-    return lines;
-}
-history script(std::int64_t commands) { return {{.time = 1, .operation = op::script, .value = commands}}; }
 
-const auto lost_early = joined(promised(acquire("a", 0, 1), 5'000), loss("a", 2'000));
-const auto reported_late = joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'600));
-const auto long_hold = joined(acquire("a", 0, 1), release("a", 2'500, 2'501));
-const auto slow_rival =
-    joined(acquire("slow", 0, 9'000, {.outcome = phase::failed, .process = 2}), degraded(2, 0, 9'000));
+const rules fair{.overtaking = 100ms};
+const auto overtaken = joined(acquire("a", 0, 500, {.shared = true, .process = 2}), acquire("b", 200, 201));
 
 const std::vector<example> examples{
     accepts("", "CorrectHistory", clean),
@@ -195,9 +160,7 @@ const std::vector<example> examples{
           joined(acquire("a", 0, 1, {.until = 60}), valid("a", 50, 130), next)),
     finds("mutual_exclusion", "WriterOverlapsReader", joined(reader, acquire("w", 5, 6))),
     finds("permit_limit", "OneMoreThanTheLimit",
-          joined(acquire("a", 0, 1, {.permits = {0, 1}}), acquire("b", 2, 3, {.permits = {2}})), {.limit = 2}),
-    finds("permit_limit", "DuplicatePermitNumber",
-          joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {0}})), {.limit = 5}),
+          joined(acquire("a", 0, 1, {.is_permit = true}), acquire("b", 2, 3, {.is_permit = true})), {.limit = 1}),
     finds("increasing_tokens", "DecreasingFencingToken",
           joined(acquire("a", 0, 1, {.fence = 9}), acquire("b", 2, 3, {.fence = 8}))),
     finds("increasing_tokens", "DuplicateFencingToken",
@@ -233,8 +196,8 @@ const std::vector<example> examples{
     accepts("bounded_waits", "PerhapsHeldByAKilledProcess",
             joined(idle, without_reply("x", 2, {.process = 9, .lease = 600}), fault("kill", 12, 9)), {.idle = 300ms}),
     finds("bounded_waits", "OnePermitFreeWhileAClientWaits",
-          joined(acquire("a", 0, 1, {.permits = {0}}), acquire("c", 0, 1, {.permits = {1}}), release("a", 10, 11),
-                 acquire("b", 5, 700, {.permits = {0}})),
+          joined(acquire("a", 0, 1, {.is_permit = true}), acquire("c", 0, 1, {.is_permit = true}), release("a", 10, 11),
+                 acquire("b", 5, 700, {.is_permit = true})),
           {.limit = 2}),
     finds("truthful_results", "SuccessfulReleaseAfterLoss",
           joined(acquire("a", 0, 1, {.fence = 1, .until = 20}), acquire("b", 30, 31, {.fence = 2}),
@@ -252,7 +215,7 @@ const std::vector<example> examples{
     finds("linearizability", "TwoGrantsWithoutARelease",
           joined(acquire("a", 0, 1, {.fence = 1}), acquire("b", 2, 3, {.fence = 2})), search),
     accepts("linearizability", "TwoGrantsOfTwoPermits",
-            joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {1}})),
+            joined(acquire("a", 0, 1, {.is_permit = true}), acquire("b", 2, 3, {.is_permit = true})),
             {.limit = 2, .search = true}),
     finds("linearizability", "GrantWithASmallerFencingToken",
           joined(acquire("a", 0, 1, {.fence = 5}), release("a", 2, 3), acquire("b", 4, 5, {.fence = 4})), search),
@@ -274,47 +237,10 @@ const std::vector<example> examples{
             search_resends),
     finds("linearizability", "TwoGrantsAfterOneRolledBack",
           joined(busy("a", 0, 1), acquire("c", 3, 4, {.fence = 2}), acquire("b", 5, 6, {.fence = 3})), search_resends),
-    finds("no_lost_leases", "HealthyHolderLosesItsLease", lost_early, isolation),
-    finds("no_lost_leases", "LossWhileAnotherProcessIsDegraded", joined(lost_early, degraded(2, 0, 3'000)), isolation),
-    finds("no_lost_leases", "LossWhileAnotherThreadIsDegraded", joined(lost_early, degraded(1, 0, 3'000, 7)),
-          isolation),
-    finds("no_lost_leases", "LossDuringAnOutage", joined(lost_early, outage(500, 3'000)), isolation),
-    accepts("no_lost_leases", "DegradedHolderLosesItsLease", joined(lost_early, degraded(1, 500, 1'900)), isolation),
-    finds("no_lost_leases", "LossByALateRestart", joined(lost_early, fault("restart", 1'800)), isolation),
-    accepts("no_lost_leases", "LossByARestartJustAfterTheGrant",
-            joined(promised(acquire("a", 0, 1), 5'000), fault("restart", 20), loss("a", 400)), isolation),
-    accepts("no_lost_leases", "LossAfterMaxHold", joined(promised(acquire("a", 0, 1), 1'500), loss("a", 2'000)),
-            isolation),
-    accepts("no_lost_leases", "LossOnAStalledMachine", joined(lost_early, fault("stall", 1'700, 0, 250)), isolation),
-    finds("timely_loss_reports", "LateLossReport", reported_late, isolation),
-    finds("timely_loss_reports", "LateLossReportOfADegradedHolder", joined(reported_late, degraded(1, 0, 3'000)),
-          isolation),
-    accepts("timely_loss_reports", "PromptLossReport",
-            joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)), isolation),
-    accepts("timely_loss_reports", "LateLossReportOfAStoppedProcess",
-            joined(reported_late, fault("stop", 1'010, 1), fault("continue", 1'590, 1)), isolation),
-    finds("no_orphaned_locks", "OwnedForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), isolation),
-    finds("no_orphaned_locks", "OwnedAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), isolation),
-    accepts("no_orphaned_locks", "OwnedByAGuard", joined(long_hold, owned("t", 0, 2'500)), isolation),
-    accepts("no_orphaned_locks", "OwnedByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)),
-            isolation),
-    accepts("no_orphaned_locks", "KeptByReleaseAfter",
-            joined(acquire("a", 0, 1), promised(release("a", 5, 6, phase::unknown), 2'500), owned("t", 0, 2'500)),
-            isolation),
-    accepts("no_orphaned_locks", "OwnedDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), isolation),
-    finds("no_starvation", "WaitsForAFreeLock", acquire("b", 0, 1'500), isolation),
-    finds("no_starvation", "OvertakenRepeatedly", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)),
-          isolation),
-    accepts("no_starvation", "OvertakenOnce", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 2'500)),
-            isolation),
-    finds("no_starvation", "WaitsTooLongForADegradedRival", joined(slow_rival, acquire("b", 5, 3'000)), isolation),
-    finds("no_starvation", "ErrorOfAHealthyWaiter", throwing("b", 0, 300), isolation),
-    accepts("no_starvation", "WaitsForAnEarlierHolder", joined(long_hold, acquire("b", 5, 2'600)), isolation),
-    accepts("no_starvation", "WaitsTwoTtlsForADegradedRival", joined(slow_rival, acquire("b", 5, 2'000)), isolation),
-    accepts("no_starvation", "DegradedWaiterIsNotServed", slow_rival, isolation),
-    accepts("no_starvation", "ErrorDuringAnOutage", joined(throwing("b", 0, 300), outage(100, 200)), isolation),
-    finds("bounded_scripts", "LongScript", script(4'000), isolation),
-    accepts("bounded_scripts", "BoundedScript", script(600), isolation),
+    finds("no_starvation", "OvertakenByALaterRequest", overtaken, fair),
+    accepts("no_starvation", "OvertakenInARace", overtaken, {.overtaking = 200ms}),
+    accepts("no_starvation", "OvertakenWhilePaused", joined(overtaken, fault("stop", 1, 2)), fair),
+    accepts("no_starvation", "ServedInOrder", joined(acquire("a", 0, 500), acquire("b", 200, 600)), fair),
 };
 
 TEST(Checkers, RejectAnUnknownName) {
@@ -326,8 +252,6 @@ TEST(Checkers, ReportThatTheyHadNoInput) {
     using ::testing::IsEmpty;
     EXPECT_THAT(checkers_without_input(holds_in_turn(0, 17, 1), search), ElementsAre("linearizability"));
     EXPECT_THAT(checkers_without_input(holds_in_turn(0, 16, 1), search), IsEmpty());
-    EXPECT_THAT(checkers_without_input(clean, isolation), ElementsAre("no_orphaned_locks", "bounded_scripts"));
-    EXPECT_THAT(checkers_without_input(joined(owned("t", 0, 0), script(1)), isolation), IsEmpty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Histories, Checker, ::testing::ValuesIn(examples),

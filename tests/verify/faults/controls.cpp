@@ -17,23 +17,25 @@ struct scripted_client {
         if (number != 0) settings.bug = injected_bug::none;
     }
 
-    any_guard acquire() { return acquire({.ttl = settings.ttl}); }
-    any_guard acquire(const lease_terms& lease) {
-        auto held = steps.acquire(load->exclusive_turn(lease), settings.wait);
-        if (!held) throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
+    guard acquire() { return acquire(settings.ttl); }
+    guard acquire(milliseconds ttl) {
+        auto held = steps.acquire(load.exclusive_turn(ttl), settings.wait);
+        if (held.empty())
+            throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
         return held;
     }
 
     void try_acquire_and_release() {
-        if (auto held = steps.acquire(load->exclusive_turn({.ttl = settings.ttl}), 0ms)) steps.release(held);
+        auto held = steps.acquire(load.exclusive_turn(settings.ttl), 0ms);
+        if (!held.empty()) steps.release(held);
     }
 
     std::int64_t read() { return steps.access(false, 0).value_or(0); }
     void write(std::int64_t value) { steps.access(true, value); }
 
     workload_settings settings;
-    std::unique_ptr<workload> load = make_workload(settings);
-    worker steps{settings, *load, settings.client, {}};
+    workload load{settings};
+    worker steps{settings, load, settings.client};
 };
 
 }  // namespace
@@ -59,23 +61,9 @@ void lose_held_lock(test_environment& env, const std::string& fault) {
     second.steps.release(held);
 }
 
-void isolate_holder(test_environment& env, bool replicates_renewals) {
-    scripted_client first{env, 0};
-    auto isolated =
-        first.acquire({.ttl = 3s, .renew_every = 200ms, .replicas = 1, .replicates_renewals = replicates_renewals});
-    std::this_thread::sleep_for(500ms);  // some renewals reach the replica
-    env.inject("isolate_master");
-
-    scripted_client second{env, 1};
-    auto held = second.acquire();
-    first.steps.check_guard(isolated);
-    first.steps.release(isolated);
-    second.steps.release(held);
-}
-
 void outlive_lease(test_environment& env) {
     scripted_client first{env, 0}, second{env, 1};
-    auto expired = first.acquire({.ttl = 1s, .renew_every = 0ms});
+    auto expired = first.acquire(1s);
     auto held = second.acquire();
     first.steps.release(expired);
     first.try_acquire_and_release();  // succeeds only if the late release removed the second client's lock

@@ -13,10 +13,6 @@ namespace tranca::faults_test::controls {
 /// Injects a fault that destroys a held lock. The old and the new holder then both increment the register.
 void lose_held_lock(test_environment& env, const std::string& fault);
 
-/// Leaves a holder with an isolated master while another client waits for the lock on the promoted replica. The two
-/// overlap unless the holder uses replicas::renewals.
-void isolate_holder(test_environment& env, bool replicates_renewals);
-
 /// Lets a lease expire, and releases it only after another client has acquired the lock.
 void outlive_lease(test_environment& env);
 

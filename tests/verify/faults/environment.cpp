@@ -16,14 +16,11 @@ using testing::redis_server;
 using testing::tcp_proxy;
 
 test_environment::test_environment(const environment_settings& settings, std::uint64_t seed)
-    : settings_{settings}, random_{seed}, log_{directory_ / "nemesis.jsonl"} {
+    : settings_{settings}, random_{seed}, log_{directory_ / "nemesis.history"} {
     start_servers();
     auto& load = settings_.load;
     load.resource = directory_ / "register.sock";
-    resource_.emplace(load.resource, directory_ / "register.jsonl", settings.checks);
-    if (settings.has_degraded_client)
-        for (auto* const master : masters())
-            observers_.emplace_back(*master, directory_ / "servers.jsonl");
+    resource_.emplace(load.resource, directory_ / "register.history", settings.checks);
     begun_ = now();
     clients_.resize(settings.clients);
     for (std::size_t number = 0; number < settings.clients; ++number)
@@ -36,7 +33,6 @@ void test_environment::start_servers() {
     auto& urls = settings_.load.urls;
     // The ACL user is defined on the command line so that it survives a restart.
     std::vector<std::string> user{"--user", acl_user, "on", std::string{">"} + acl_user, "~*", "+@all"};
-    user.emplace_back(settings_.has_channels ? "allchannels" : "resetchannels");
     const auto add_acl_user = [&](redis_server& target) {
         testing::command_args command{"ACL", "SETUSER"};
         command.insert(command.end(), user.begin() + 1, user.end());
@@ -51,7 +47,6 @@ void test_environment::start_servers() {
             urls.push_back(proxies_.back()->url());
         }
         break;
-    case deployment::sharded: start_shards(); return;  // twemproxy has no ACL users
     case deployment::replica_pair:
         urls = {pair_.emplace().url()};
         add_acl_user(pair_->master());
@@ -68,22 +63,8 @@ void test_environment::start_servers() {
         for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
             add_acl_user(cluster_->server(i));
     }
-    if (settings_.has_degraded_client) return;  // on a slow link a login would time out before any request is sent
     for (auto& url : urls)
         url.insert(url.find("//") + 2, std::string{acl_user} + ":" + acl_user + "@");
-}
-
-// Connection faults can hit either side of twemproxy. It ignores hash tags, so helper keys may hash to either server.
-void test_environment::start_shards() {
-    std::vector<testing::address> shards;
-    for (int i = 0; i < 2; ++i) {
-        servers_.push_back(std::make_unique<redis_server>());
-        proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
-        shards.push_back(proxies_.back()->where());
-    }
-    sharding_proxy_.reset(new testing::real_proxy{testing::real_proxy::twemproxy(shards, testing::hash_tags::ignored)});
-    proxies_.push_back(std::make_unique<tcp_proxy>(sharding_proxy_->tcp()));
-    settings_.load.urls = {proxies_.back()->url()};
 }
 
 test_environment::~test_environment() {
@@ -115,19 +96,9 @@ tcp_proxy& test_environment::proxy() {
     return pair_ ? pair_->proxy() : *proxies_.at(below(proxies_.size()));
 }
 
-std::vector<std::string> test_environment::urls_of(std::size_t client) const {
-    if (!settings_.has_degraded_client || client == degraded_client || servers_.empty()) return settings_.load.urls;
-    std::vector<std::string> urls;
-    for (const auto& master : servers_)
-        urls.push_back(master->url());
-    return urls;
-}
-
 workload_settings test_environment::next_client_settings(std::size_t number) {
     auto load = settings_.load;
-    load.urls = urls_of(number);
-    if (number == degraded_client) load.request_file = directory_ / "request";
-    load.file = directory_ / ("client-" + std::to_string(started_++) + ".jsonl");
+    load.file = directory_ / ("client-" + std::to_string(started_++) + ".history");
     load.seed = random_();
     load.client = static_cast<std::int64_t>(number);
     return load;
@@ -137,7 +108,7 @@ void test_environment::start_client(std::size_t number) {
     const auto load = next_client_settings(number);
     const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
     clients_[number] =
-        testing::process::start({program, nlohmann::json(load).dump()}, {.output = directory_ / "clients.log"});
+        testing::process::start({program, settings_to_line(load)}, {.output = directory_ / "clients.log"});
 }
 
 void test_environment::kill_client(std::size_t number) {
@@ -153,21 +124,6 @@ void test_environment::stop_client(std::size_t number, milliseconds time) {
     std::this_thread::sleep_for(time);
     victim.resume();
     log_.write({.attempt = "continue", .target = victim.pid()});
-}
-
-void test_environment::request_gray_failure(const std::string& name) {
-    std::ofstream{directory_ / "draft"} << name;
-    std::filesystem::rename(directory_ / "draft", directory_ / "request");
-    testing::wait_or_throw(settings_.load.failure_duration + 20s, "the gray failure did not end",
-                           [&] { return !std::filesystem::exists(directory_ / "request"); });
-}
-
-void test_environment::record_health(const std::string& change) {
-    log_.write({.attempt = change, .target = clients_[degraded_client].pid()});
-}
-
-void test_environment::record_service(const std::string& change, const std::string& lock) {
-    log_.write({.lock = lock, .attempt = change});
 }
 
 // Records the periods in which this thread got no CPU, so that the checkers can allow for a busy machine.
@@ -205,8 +161,6 @@ std::vector<std::string> test_environment::leftovers() {
             const auto ttl = raw.pttl(key);
             const bool is_lock = key.starts_with("lock:") && key.find(":{") == std::string::npos;
             if (ttl == -1) result.push_back(key + " without a TTL");
-            // After release_after() a sorted set may outlive its last member.
-            if (is_lock && settings_.load.pace == pace::steady && owners_of(raw, key).empty()) continue;
             if (ttl >= 0 && is_lock) result.push_back(key + " for " + std::to_string(ttl) + " ms more");
         }
     }
@@ -216,7 +170,6 @@ std::vector<std::string> test_environment::leftovers() {
 history test_environment::end() {
     stop_all_clients();
     watcher_ = {};
-    observers_.clear();
     std::vector<std::string> keys;
     const auto limit = std::min<milliseconds>(settings_.load.ttl, 1s) + 1s;
     const bool is_clean = testing::eventually(limit, [&] { return (keys = leftovers()).empty(); });

@@ -1,6 +1,6 @@
 // The test environment of one scenario: servers behind proxies, client processes, a fenced register and their history.
 //
-//     test_environment running{{.clients = 6, .load = {.kind = "mutex"}}, seed};
+//     test_environment running{{.clients = 6, .load = {.kind = "px"}}, seed};
 //     running.inject("kill_client");
 //     const history all = running.end();
 //
@@ -8,7 +8,6 @@
 // client for the delay.
 #pragma once
 
-#include <list>
 #include <memory>
 #include <optional>
 #include <random>
@@ -18,29 +17,25 @@
 
 #include "support/cluster_set.hpp"
 #include "support/process.hpp"
-#include "support/real_proxy.hpp"
 #include "support/redis_server.hpp"
 #include "support/replica_pair.hpp"
 #include "support/sentinel_set.hpp"
 #include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 #include "verify/faults/fenced_register.hpp"
-#include "verify/faults/observer.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
 
-/// `separate` is a single server or the masters of a quorum, and `sharded` is two servers behind twemproxy. A Cluster
-/// has no proxies, because its nodes announce their own ports.
-enum class deployment { separate, sharded, replica_pair, sentinel, cluster };
+/// `separate` is a single server or the masters of a quorum. A Cluster has no proxies, because its nodes announce their
+/// own ports.
+enum class deployment { separate, replica_pair, sentinel, cluster };
 
 struct environment_settings {
     deployment kind{deployment::separate};
     std::size_t servers{1};
     std::size_t clients{6};
-    bool on_disk{false};              // appendonly, fsync always
-    bool has_channels{true};          // if false, the ACL user has no Pub/Sub permissions, so waiters poll
-    bool has_degraded_client{false};  // routes only the first client through proxies, and observes the servers
+    bool on_disk{false};  // appendonly, fsync always
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };
@@ -48,7 +43,6 @@ struct environment_settings {
 class test_environment {
 public:
     static constexpr const char* acl_user = "worker";  // the clients' user name and password
-    static constexpr std::size_t degraded_client = 0;
 
     test_environment(const environment_settings& settings, std::uint64_t seed);
     ~test_environment();
@@ -74,21 +68,15 @@ public:
     [[nodiscard]] std::vector<testing::redis_server*> masters();
     [[nodiscard]] testing::redis_server& server();  // a random master
     [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
+    [[nodiscard]] testing::sentinel_set& sentinels() { return *sentinels_; }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
-    [[nodiscard]] const std::vector<std::unique_ptr<testing::tcp_proxy>>& proxies() const { return proxies_; }
     [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
     void kill_client(std::size_t number);  // sends SIGKILL and starts a replacement
     void stop_client(std::size_t number, milliseconds time);
-    void request_gray_failure(const std::string& name);  // returns when the failure is over
-    void record_health(const std::string& change);       // "degraded" or "recovered"
-    /// Records an "outage", "restored" or "restart" event for one lock or, by default, for all locks.
-    void record_service(const std::string& change, const std::string& lock = {});
 
 private:
     void start_servers();
-    void start_shards();
-    [[nodiscard]] std::vector<std::string> urls_of(std::size_t client) const;
     void start_client(std::size_t number);
     void stop_all_clients();
     [[nodiscard]] std::vector<std::string> leftovers();
@@ -99,12 +87,10 @@ private:
     testing::temporary_directory directory_;
     history_writer log_;
     std::vector<std::unique_ptr<testing::redis_server>> servers_;
-    std::unique_ptr<testing::real_proxy> sharding_proxy_;
     std::vector<std::unique_ptr<testing::tcp_proxy>> proxies_;
     std::optional<testing::replica_pair> pair_;
     std::optional<testing::sentinel_set> sentinels_;
     std::optional<testing::cluster_set> cluster_;
-    std::list<observer> observers_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;
     std::size_t started_{0};

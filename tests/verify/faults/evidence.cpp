@@ -13,17 +13,13 @@ void apply_acquire(attempt& acquisition, const record& line) {
         acquisition.requested = line.time;
         acquisition.lease = line.lease;
         acquisition.wait = line.wait;
-        acquisition.thread = line.thread;
-        acquisition.has_several_names = line.has_several_names;
         return;
     }
     acquisition.replied = line.time;
     acquisition.outcome = line.phase;
     acquisition.busy = line.why == "busy";
-    acquisition.error = acquisition.busy ? "" : line.why;
-    acquisition.promised_until = line.promised_until;
     acquisition.fence = line.fence;
-    acquisition.permits = line.permits;
+    acquisition.is_permit = line.is_permit;
     acquisition.wall = line.wall;
     acquisition.valid_until = line.valid_until;
 }
@@ -39,7 +35,6 @@ void apply_record(attempt& acquisition, const record& line) {
         if (acquisition.extension_requested > acquisition.valid_until) acquisition.revived = line.time;
         acquisition.valid_until = std::max(acquisition.valid_until, line.valid_until);
         return;
-    case op::loss: (is_invoked ? acquisition.lost_at : acquisition.unreported_at) = line.time; return;
     case op::check:
         if (line.phase != phase::ok) return;
         acquisition.last_valid = std::max(acquisition.last_valid, line.time);
@@ -51,7 +46,6 @@ void apply_record(attempt& acquisition, const record& line) {
             return;
         }
         acquisition.released = line.time;
-        acquisition.kept_until = line.promised_until;
         acquisition.release_outcome = line.phase;
         return;
     default: return;
@@ -75,11 +69,7 @@ void compute_end_times(attempt& acquisition) {
 
 }  // namespace
 
-evidence::evidence(const history& records, const rules& active_rules)
-    : all{records},
-      by{active_rules},
-      gray_failures_{episodes("degraded", "recovered")},
-      outages_{episodes("outage", "restored")} {
+evidence::evidence(const history& records, const rules& active_rules) : all{records}, by{active_rules} {
     attempts acquisitions;
     std::unordered_map<std::string, std::size_t> index_of;
     std::unordered_map<std::int64_t, instant> deaths;
@@ -97,7 +87,6 @@ evidence::evidence(const history& records, const rules& active_rules)
         if (const auto death = deaths.find(acquisition.process); death != deaths.end())
             acquisition.died = death->second;
         compute_end_times(acquisition);
-        acquisition.is_degraded = is_degraded(acquisition);
         locks[acquisition.lock].push_back(std::move(acquisition));
     }
 }
@@ -122,38 +111,8 @@ instant evidence::stalled(instant from, instant to) const {
     instant sum = 0;
     for (const auto& stall : stalls_) {
         sum += std::max<instant>(std::min(to, stall.to) - std::max(from, stall.from), 0);
-        from = std::max(from, stall.to);  // the stalls of the machine and of the servers overlap
     }
     return sum;
-}
-
-std::vector<interval> evidence::outages_of(const std::string& lock) const {
-    std::vector<interval> times;
-    for (const auto& outage : outages_)
-        if (outage.begin->lock.empty() || outage.begin->lock == lock) times.push_back(outage.time);
-    return times;
-}
-
-std::vector<evidence::episode> evidence::episodes(std::string_view begin, std::string_view end) const {
-    std::vector<episode> result;
-    if (!by.isolation) return result;
-    for (const auto& line : all) {
-        if (line.operation != op::nemesis) continue;
-        if (line.attempt == begin) result.push_back({&line, {line.time, never}});
-        if (line.attempt != end) continue;
-        for (auto& [first, time] : result)
-            if (time.to == never && first->target == line.target && first->thread == line.thread)
-                time.to = line.time + by.isolation->recovery.count() * per_ms;
-    }
-    return result;
-}
-
-bool evidence::is_degraded(const attempt& acquisition) const {
-    return std::ranges::any_of(gray_failures_, [&](const episode& gray_failure) {
-        const auto thread = gray_failure.begin->thread;
-        return gray_failure.begin->target == acquisition.process && (thread == 0 || thread == acquisition.thread) &&
-               gray_failure.time.overlaps(acquisition.lifetime());
-    });
 }
 
 }  // namespace tranca::faults_test

@@ -68,7 +68,7 @@ bool fenced_register::serve_one(const unique_fd& client) {
     const auto text = receive(client);
     if (text.empty()) return false;
     auto requested = from_line(text);
-    auto& known = registers_[{requested.lock, requested.permits.empty() ? -1 : requested.permits.front()}];
+    auto& known = registers_[requested.lock];
     const bool is_checked =
         checks_ == fencing_checks::reads_and_writes || (checks_ == fencing_checks::writes && requested.writes);
     const bool is_rejected = is_checked && requested.fence < known.fence;

@@ -1,11 +1,11 @@
 // The resource that the locks protect, implemented as a small server that is independent of Redis.
 //
-//     fenced_register resource{"/tmp/run/register.sock", "/tmp/run/register.jsonl", fencing_checks::reads_and_writes};
-//     register_client mine{"/tmp/run/register.sock"};          // in another process
+//     fenced_register resource{"/tmp/run/register.sock", "/tmp/run/register.history",
+//     fencing_checks::reads_and_writes}; register_client mine{"/tmp/run/register.sock"};          // in another process
 //     mine.access({.operation = op::access, .lock = "a", .attempt = "17.1", .fence = 5});
 //
-// The register stores a value and the largest fencing token for each lock and each semaphore permit. It rejects smaller
-// tokens on the accesses that it is configured to check, and records every decision in the history.
+// The register stores a value and the largest fencing token for each lock. It rejects smaller tokens on the accesses
+// that it is configured to check, and records every decision in the history.
 #pragma once
 
 #include <filesystem>
@@ -13,7 +13,6 @@
 #include <optional>
 #include <string>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "support/socket.hpp"
@@ -39,7 +38,7 @@ private:
     history_writer log_;
     fencing_checks checks_;
     testing::unique_fd listener_;
-    std::map<std::pair<std::string, std::int64_t>, content> registers_;
+    std::map<std::string, content> registers_;
     std::vector<testing::unique_fd> clients_;
     std::jthread thread_;
 };

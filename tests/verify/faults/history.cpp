@@ -4,44 +4,44 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <fstream>
 #include <stdexcept>
 #include <system_error>
 
-#include <nlohmann/json.hpp>
+#include "verify/faults/fields.hpp"
 
 namespace tranca::faults_test {
 
-NLOHMANN_JSON_SERIALIZE_ENUM(op, {{op::acquire, "acquire"},
-                                  {op::release, "release"},
-                                  {op::extend, "extend"},
-                                  {op::loss, "loss"},
-                                  {op::check, "check"},
-                                  {op::access, "access"},
-                                  {op::nemesis, "nemesis"},
-                                  {op::leftover, "leftover"},
-                                  {op::owner, "owner"},
-                                  {op::script, "script"}})
-NLOHMANN_JSON_SERIALIZE_ENUM(
-    phase, {{phase::invoked, "inv"}, {phase::ok, "ok"}, {phase::failed, "fail"}, {phase::unknown, "info"}})
-
 namespace {
 
-using json = nlohmann::ordered_json;
+// In the order of the enums.
+constexpr std::array op_names{"acquire", "release", "extend", "check", "access", "nemesis", "leftover"};
+constexpr std::array phase_names{"invoked", "ok", "failed", "unknown"};
+
+// Presents an enum as its name, so that people can read a history.
+template <class Enum>
+void use_by_name(const char* field, Enum& value, const auto& names, const auto& use) {
+    std::string name = names.at(static_cast<std::size_t>(value));
+    use(field, name);
+    const auto found = std::find(names.begin(), names.end(), name);
+    if (found == names.end()) throw std::runtime_error{"unknown name in a record: " + name};
+    value = static_cast<Enum>(found - names.begin());
+}
 
 // Lists the fields once for both serialization and parsing.
 void each_field(record& entry, const auto& use) {
     use("t", entry.time);
     use("proc", entry.process);
-    use("op", entry.operation);
-    use("ph", entry.phase);
+    use_by_name("op", entry.operation, op_names, use);
+    use_by_name("ph", entry.phase, phase_names, use);
     use("lock", entry.lock);
     use("att", entry.attempt);
     use("shared", entry.shared);
     use("fence", entry.fence);
-    use("permits", entry.permits);
+    use("permit", entry.is_permit);
     use("lease", entry.lease);
     use("wait", entry.wait);
     use("valid_until", entry.valid_until);
@@ -49,9 +49,6 @@ void each_field(record& entry, const auto& use) {
     use("writes", entry.writes);
     use("value", entry.value);
     use("target", entry.target);
-    use("thread", entry.thread);
-    use("several", entry.has_several_names);
-    use("promised_until", entry.promised_until);
     use("why", entry.why);
 }
 
@@ -60,24 +57,17 @@ void each_field(record& entry, const auto& use) {
 instant now() { return std::chrono::steady_clock::now().time_since_epoch().count(); }
 
 std::string to_line(record what) {
-    json line;
+    std::ostringstream line;
     each_field(what, [&]<class Value>(const char* name, const Value& value) {
-        if (std::is_enum_v<Value> || value != Value{}) line[name] = value;
+        if (value != Value{}) write_field(line, name, value);
     });
-    return line.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+    return line.str() + "\n";
 }
 
-record from_line(const std::string& text) {
-    try {
-        const auto line = json::parse(text);
-        record result;
-        each_field(result, [&](const char* name, auto& value) {
-            if (const auto found = line.find(name); found != line.end()) found->get_to(value);
-        });
-        return result;
-    } catch (const json::exception& failure) {
-        throw std::runtime_error{"malformed record: " + text + ": " + failure.what()};
-    }
+record from_line(const std::string& line) {
+    record result;
+    read_fields(line, [&](const auto& use) { each_field(result, use); });
+    return result;
 }
 
 history_writer::history_writer(const std::filesystem::path& file)
@@ -96,7 +86,7 @@ void history_writer::write(record what) const {
 history read_histories(const std::filesystem::path& directory) {
     history all;
     for (const auto& entry : std::filesystem::directory_iterator{directory}) {
-        if (entry.path().extension() != ".jsonl") continue;
+        if (entry.path().extension() != ".history") continue;
         std::ifstream in{entry.path()};
         for (std::string line; std::getline(in, line);)
             if (!in.eof()) all.push_back(from_line(line));

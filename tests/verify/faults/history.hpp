@@ -1,7 +1,7 @@
-// A history records what the clients and the nemesis (the fault injector) did, as one JSON object per line. Timestamps
+// A history records what the clients and the nemesis (the fault injector) did, as one record per line. Timestamps
 // come from the steady clock, which all processes share.
 //
-//     history_writer log{"3.jsonl"};       // O_APPEND, unbuffered, so kill -9 loses nothing
+//     history_writer log{"3.history"};       // O_APPEND, unbuffered, so kill -9 loses nothing
 //     log.write({.operation = op::acquire, .phase = phase::invoked, .lock = "a", .attempt = "17.1"});
 //     const history all = read_histories("/tmp/run");             // all processes, sorted by time
 //
@@ -19,12 +19,9 @@ namespace tranca::faults_test {
 
 /// The kind of a record. Besides lock operations and faults, there are:
 ///
-///   loss      a guard tested false (phase::invoked), or its lost() was still untriggered (phase::failed)
 ///   access    the fenced register was read or written
 ///   leftover  a key or another resource remained after the run
-///   owner     a server showed an owner token in a lock
-///   script    the longest script that a server ran since the previous sample
-enum class op { acquire, release, extend, loss, check, access, nemesis, leftover, owner, script };
+enum class op { acquire, release, extend, check, access, nemesis, leftover };
 
 /// A `failed` operation had no effect, whereas an `unknown` one may have been executed although its reply was lost.
 enum class phase { invoked, ok, failed, unknown };
@@ -42,20 +39,17 @@ struct record {
     op operation{op::nemesis};
     faults_test::phase phase{phase::ok};
     std::string lock{};
-    std::string attempt{};                // identifies an acquisition and its later operations, or names a fault
-    bool shared{false};                   // true for a reader
-    std::uint64_t fence{0};               // 0 if there is no fencing token
-    std::vector<std::int64_t> permits{};  // permit numbers (-1 if unnumbered); selects the register of an access
-    std::int64_t lease{0};                // ms
-    std::int64_t wait{0};                 // ms, how long an acquire may take
-    instant valid_until{0};               // the expiry that the guard reports
-    std::int64_t wall{0};                 // microseconds since 1970 when the fencing token was read
-    bool writes{false};                   // an access that writes
-    std::int64_t value{0};                // register value, stall duration, or number of commands in a script
-    std::int64_t target{0};               // the process that a fault hit, or that owns a lock
-    std::int64_t thread{0};               // counts from 1 in each process; 0 if a fault hits all threads
-    bool has_several_names{false};        // true for a multi_mutex
-    instant promised_until{0};            // how long the lease options, or release_after(), keep the lock
+    std::string attempt{};   // identifies an acquisition and its later operations, or names a fault
+    bool shared{false};      // true for a reader
+    std::uint64_t fence{0};  // 0 if there is no fencing token
+    bool is_permit{false};   // true for a semaphore
+    std::int64_t lease{0};   // ms
+    std::int64_t wait{0};    // ms, how long an acquire may take
+    instant valid_until{0};  // the expiry that the guard reports
+    std::int64_t wall{0};    // microseconds since 1970 when the fencing token was read
+    bool writes{false};      // an access that writes
+    std::int64_t value{0};   // register value or stall duration
+    std::int64_t target{0};  // the process that a fault hit
     std::string why{};
 };
 
@@ -76,7 +70,7 @@ private:
 [[nodiscard]] std::string to_line(record what);
 [[nodiscard]] record from_line(const std::string& line);  // throws std::runtime_error if the line is malformed
 
-/// Merges all *.jsonl files in a directory by time. An incomplete last line, left by a killed writer, is ignored.
+/// Merges all *.history files in a directory by time. An incomplete last line, left by a killed writer, is ignored.
 [[nodiscard]] history read_histories(const std::filesystem::path& directory);
 
 }  // namespace tranca::faults_test

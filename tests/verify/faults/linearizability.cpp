@@ -72,8 +72,7 @@ private:
     [[nodiscard]] bool is_allowed(const operation& next, const state& now) const {
         const auto& acquisition = all_[next.owner];
         const bool is_owner = now.owners.contains(next.owner);
-        const bool is_full =
-            !(now.held > 0 && acquisition.shared && now.shared) && now.held + acquisition.weight() > by_.limit;
+        const bool is_full = !(now.held > 0 && acquisition.shared && now.shared) && now.held >= by_.limit;
         switch (next.what) {
         case action::grant:
             return !is_owner && !is_full &&
@@ -89,11 +88,11 @@ private:
         const auto& acquisition = all_[done.owner];
         if (done.what == action::grant) {
             now.owners.insert(done.owner);
-            now.held += acquisition.weight();
+            ++now.held;
             now.shared = acquisition.shared;
             if (done.has_known_fence) now.fence = std::max(now.fence, acquisition.fence);
         } else if (done.what != action::find_busy && now.owners.erase(done.owner) > 0) {
-            now.held -= acquisition.weight();
+            --now.held;
         }
         return now;
     }

@@ -9,10 +9,7 @@ namespace tranca::faults_test {
 namespace {
 
 bool exclude_each_other(const attempt& acquisition, const attempt& other) {
-    if (acquisition.permits.empty()) return !(acquisition.shared && other.shared);
-    return std::ranges::any_of(acquisition.permits, [&](std::int64_t number) {
-        return std::ranges::find(other.permits, number) != other.permits.end();
-    });
+    return !acquisition.is_permit && !(acquisition.shared && other.shared);
 }
 
 // A paused waiter may be granted the lock and keep it for one lease. rules::idle allows for one such waiter, and this
@@ -38,9 +35,8 @@ std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limi
     for (const auto& acquisition : of_one_lock) {
         const auto from = acquisition.granted() ? acquisition.replied : acquisition.requested;
         if (acquisition.outcome != phase::failed) {
-            steps.emplace_back(from, acquisition.weight(), 0);
-            if (acquisition.free_by != never)
-                steps.emplace_back(std::max(acquisition.free_by, from), -acquisition.weight(), 0);
+            steps.emplace_back(from, 1, 0);
+            if (acquisition.free_by != never) steps.emplace_back(std::max(acquisition.free_by, from), -1, 0);
         }
         if (acquisition.wait == 0 || acquisition.outcome == phase::unknown) continue;
         steps.emplace_back(acquisition.requested, 0, 1);
@@ -68,7 +64,7 @@ void check_waits(const evidence& of, const reporter& report) {
             const auto until = acquisition.requested + (acquisition.wait + of.by.lateness.count()) * per_ms;
             // An acquire that never returned is late if the history continues for long enough.
             const auto end = std::min({acquisition.replied, acquisition.died, of.all.back().time});
-            if (end <= until || acquisition.is_degraded) continue;
+            if (end <= until) continue;
             const auto late = end - until - of.stopped(acquisition.process, acquisition.requested, end) -
                               of.stalled(acquisition.requested, end);
             if (late > 0)
@@ -80,6 +76,23 @@ void check_waits(const evidence& of, const reporter& report) {
                 span.length - of.stalled(span.from, span.from + span.length) - further_paused_time(of, all, span) >
                     longest)
                 report(lock, span.from, "free for " + in_ms(span.length) + " while a client waited");
+    }
+}
+
+// A rival overtakes a waiter if it requests the lock later, and gets it while the waiter is still waiting.
+void check_starvation(const evidence& of, const reporter& report) {
+    if (!of.by.overtaking) return;
+    for (const auto& [lock, all] : of.locks) {
+        for (auto waiter = all.begin(); waiter != all.end(); ++waiter) {
+            const auto end = std::min({waiter->replied, waiter->died, waiter->requested + waiter->wait * per_ms});
+            for (auto rival = waiter + 1; rival != all.end() && rival->requested < end; ++rival) {
+                if (!rival->granted() || rival->replied >= end || !exclude_each_other(*waiter, *rival)) continue;
+                if (of.stopped(waiter->process, waiter->requested, rival->replied) > 0) continue;  // may lose its place
+                const auto lead = rival->requested - waiter->requested - of.stalled(waiter->requested, rival->replied);
+                if (lead > of.by.overtaking->count() * per_ms)
+                    report(lock, rival->replied, rival->id + " overtook " + waiter->id + " by " + in_ms(lead));
+            }
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-// Threads use core locks and permits while random faults strike. The checker `no_orphans_after_recovery` then requires
+// Threads use locks and permits while random faults strike. The checker `no_orphans_after_recovery` then requires
 // that one more lock operation on the healthy server leaves exactly the locks that are still in use.
 #include "library/library_fixture.hpp"
 

@@ -1,11 +1,6 @@
 // Runs the fault-injection scenarios and checks their histories. See tests/verify/README.md.
 //
-//     tranca_faults                      runs every scenario once
-//     tranca_faults --only 'mutex_.*'    runs the matching scenarios
-//     tranca_faults --minutes 60         repeats them in longer rounds with different seeds
-//
-// In the output, "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed",
-// followed by ", N skipped" if any scenario was skipped.
+// In the output, "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
 #include <sched.h>
 
 #include <algorithm>
@@ -22,7 +17,6 @@
 #include <thread>
 #include <vector>
 
-#include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
 #include "support/deadline.hpp"
@@ -34,21 +28,20 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A gray_* scenario needs a whole CPU and some headroom, because no participant is healthy on an overloaded machine.
-constexpr int jobs_per_gray_scenario = 4;
-
-constexpr int exit_code_skipped = 77;
+constexpr const char* usage = R"(usage: tranca_faults [OPTION]...
+  --list            prints the names of the scenarios
+  --only REGEX      runs only the matching scenarios
+  --minutes N       repeats them in longer rounds with different seeds, instead of running each once
+  --seed N          seeds the faults and workloads; thread timing still varies
+  --round N         starts with this round, for replaying a failure
+  --jobs N          runs this many scenarios in parallel
+  --keep DIRECTORY  saves the histories of failed scenarios there)";
 
 int available_cpus() {
     if (const char* const value = std::getenv("TRANCA_CPUS"); value != nullptr && std::atoi(value) > 0)
         return std::atoi(value);
     cpu_set_t allowed;
     return ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
-}
-
-bool is_skipping_allowed() {
-    const char* const value = std::getenv("TRANCA_ALLOW_SKIP");
-    return value != nullptr && std::string_view{value} == "1";
 }
 
 struct options {
@@ -60,6 +53,36 @@ struct options {
     std::filesystem::path keep{"fault-histories"};
     bool list{false};
 };
+
+template <class Number>
+Number number_of(const std::string& text, Number minimum) {
+    std::istringstream in{text};
+    Number number{};
+    in >> number;
+    if (!in || !in.eof() || number < minimum) throw std::invalid_argument{"invalid number: " + text};
+    return number;
+}
+
+options parse_options(const std::vector<std::string>& words) {
+    options chosen;
+    for (std::size_t index = 0; index < words.size(); ++index) {
+        const auto& name = words[index];
+        const auto take_value = [&] {
+            ++index;
+            if (index == words.size()) throw std::invalid_argument{name + " needs a value"};
+            return words[index];
+        };
+        if (name == "--list") chosen.list = true;
+        else if (name == "--only") chosen.only = take_value();
+        else if (name == "--minutes") chosen.minutes = number_of(take_value(), 0.0);
+        else if (name == "--seed") chosen.seed = number_of(take_value(), std::uint64_t{0});
+        else if (name == "--round") chosen.first_round = number_of(take_value(), 0);
+        else if (name == "--jobs") chosen.jobs = number_of(take_value(), 1);
+        else if (name == "--keep") chosen.keep = take_value();
+        else throw std::invalid_argument{usage};
+    }
+    return chosen;
+}
 
 struct result {
     violations found{};
@@ -77,7 +100,6 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
         spec.script(running);
         return running.end();
     }
-    std::this_thread::sleep_for(spec.warm_up);
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
     // At least one fault is injected, even if the machine stalls until the time is up.
@@ -132,7 +154,7 @@ result run(const scenario& spec, std::uint64_t seed, milliseconds time, const st
     for (const auto& checker : checkers_without_input(records, spec.by))
         outcome.problems.push_back(checker + " had nothing to check");
     if (!outcome.problems.empty()) {
-        outcome.history_file = keep / fmt::format("{}-{}.history.jsonl", spec.name, seed);
+        outcome.history_file = keep / fmt::format("{}-{}.history", spec.name, seed);
         keep_history(records, outcome.history_file);
     }
     return outcome;
@@ -159,44 +181,28 @@ std::string text_of(const result& outcome, const scenario& spec) {
 class runner {
 public:
     explicit runner(const options& chosen) : chosen_{chosen} {
-        for (const auto& candidate : scenarios()) {
-            if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
-            if (candidate.environment.kind != deployment::sharded || testing::is_installed("nutcracker"))
-                (candidate.environment.has_degraded_client ? gray_scenarios_ : other_scenarios_).push_back(candidate);
-            else report_missing_twemproxy(candidate);
-        }
+        for (const auto& candidate : scenarios())
+            if (std::regex_match(candidate.name, std::regex{chosen.only})) specs_.push_back(candidate);
     }
 
     int run_all() {
         std::cout << "seed " << chosen_.seed << ", " << chosen_.jobs << " jobs" << std::endl;
         const std::chrono::duration<double, std::ratio<60>> length{chosen_.minutes};
         const testing::deadline end{std::chrono::duration_cast<milliseconds>(length)};
-        for (int round = chosen_.first_round; round == chosen_.first_round || !end.expired(); ++round) {
-            run_scenarios(gray_scenarios_, std::max(chosen_.jobs / jobs_per_gray_scenario, 1), round, end);
-            run_scenarios(other_scenarios_, chosen_.jobs, round, end);
-        }
-        std::cout << passed_ << " passed, " << failed_ << " failed";
-        if (skipped_ > 0) std::cout << ", " << skipped_ << " skipped";
-        std::cout << std::endl;
-        if (skipped_ > 0 && failed_ == 0) return exit_code_skipped;
+        for (int round = chosen_.first_round; round == chosen_.first_round || !end.expired(); ++round)
+            run_round(round, end);
+        std::cout << passed_ << " passed, " << failed_ << " failed" << std::endl;
         return failed_ == 0 && passed_ > 0 ? 0 : 1;
     }
 
 private:
-    void report_missing_twemproxy(const scenario& spec) {
-        const bool skips = is_skipping_allowed();
-        ++(skips ? skipped_ : failed_);
-        std::cout << (skips ? "skipped " : "FAILED ") << spec.name << ": twemproxy (nutcracker) is not installed"
-                  << (skips ? "\n" : "; set TRANCA_ALLOW_SKIP=1 to skip this scenario\n");
-    }
-
-    void run_scenarios(const std::vector<scenario>& specs, int at_a_time, int round, const testing::deadline& end) {
+    void run_round(int round, const testing::deadline& end) {
         std::atomic<std::size_t> next{0};
         std::vector<std::jthread> jobs;
-        for (int job = 0; job < at_a_time; ++job)
+        for (int job = 0; job < chosen_.jobs; ++job)
             jobs.emplace_back([&] {
-                for (auto i = next++; i < specs.size() && (round == chosen_.first_round || !end.expired()); i = next++)
-                    run_scenario(specs[i], round);
+                for (auto i = next++; i < specs_.size() && (round == chosen_.first_round || !end.expired()); i = next++)
+                    run_scenario(specs_[i], round);
             });
     }
 
@@ -218,12 +224,10 @@ private:
     }
 
     options chosen_;
-    std::vector<scenario> gray_scenarios_;
-    std::vector<scenario> other_scenarios_;
+    std::vector<scenario> specs_;
     std::mutex reporting_;
     std::atomic<int> passed_{0};
     std::atomic<int> failed_{0};
-    std::atomic<int> skipped_{0};
 };
 
 }  // namespace
@@ -231,19 +235,8 @@ private:
 
 int main(int argc, char** argv) {
     using namespace tranca::faults_test;
-    options chosen;
-    CLI::App app{"Fault-injection tests for distributed locks and semaphores"};
-    app.add_option("--only", chosen.only, "A regular expression for the names of the scenarios");
-    app.add_option("--seed", chosen.seed, "Seed for the faults and workloads; thread timing still varies");
-    app.add_option("--round", chosen.first_round, "Round to start with, for replaying a failure")
-        ->check(CLI::NonNegativeNumber);
-    app.add_option("--minutes", chosen.minutes, "How long to repeat the scenarios; 0 runs each once");
-    app.add_option("--jobs", chosen.jobs, "Number of parallel scenarios; a gray_* scenario counts as several")
-        ->check(CLI::PositiveNumber);
-    app.add_option("--keep", chosen.keep, "Directory for the histories of failed scenarios");
-    app.add_flag("--list", chosen.list, "Prints the names of the scenarios");
-    CLI11_PARSE(app, argc, argv);
     try {
+        const auto chosen = parse_options({argv + 1, argv + argc});
         if (!chosen.list) return runner{chosen}.run_all();
         for (const auto& spec : scenarios())
             std::cout << spec.name << '\n';

@@ -1,14 +1,131 @@
 #include "verify/faults/scenarios.hpp"
 
-#include "verify/faults/scenario_builders.hpp"
+#include <utility>
 
-#ifdef TRANCA_TEST_MANAGED
-#include "verify/faults/managed/extension.hpp"
-#endif
+#include "verify/faults/controls.hpp"
 
 namespace tranca::faults_test {
 
 namespace {
+
+using namespace std::chrono_literals;
+using names = std::vector<std::string>;
+
+const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
+                              "lose_replies", "swallow_reply", "hold_request"};
+const names server_faults{"flush_scripts", "fill_memory",       "pause_server", "demote_server",
+                          "busy_server",   "close_connections", "freeze_server"};
+
+// A paused client may be granted a free lock and keep it for a whole lease. Connection and server faults add one or two
+// command timeouts.
+const rules for_clients{.lateness = 1'000ms, .idle = 800ms};
+const rules for_servers{.lateness = 2'000ms, .idle = 1'200ms};
+
+scenario make(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    scenario result{.name = kind + "_" + title, .faults = std::move(faults), .by = by};
+    result.environment.load.kind = kind;
+    if (kind.ends_with("semaphore")) result.environment.load.limit = result.by.limit = 3;
+    return result;
+}
+
+// A scenario whose faults must not cause any violation.
+scenario make_faulty(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    auto result = make(kind, title, std::move(faults), by);
+    result.time = 1'000ms;
+    result.cool_down = result.environment.load.ttl + by.idle + 100ms;
+    return result;
+}
+
+// The fault destroys locks at random moments. Holders may then overlap, but fencing must still protect the register.
+scenario make_data_loss(const std::string& kind, const std::string& title, const std::string& fault,
+                        names may_violate) {
+    auto result = make(kind, title + "_random", {fault}, for_servers);
+    result.may_violate = std::move(may_violate);
+    result.by.exclusion_may_break = true;
+    result.environment.load.hold = 250ms;
+    result.environment.load.wait = 20ms;  // a waiter would only find the lock gone at its next poll
+    result.pause = 250ms;
+    return result;
+}
+
+// The TTL and the timeouts are so long that the speed of the machine cannot affect the result.
+scenario make_control(const std::string& kind, const std::string& title, std::function<void(test_environment&)> script,
+                      names must_violate) {
+    scenario result{.name = kind + "_" + title,
+                    .by = {.lateness = 10min, .idle = 10min},
+                    .must_violate = std::move(must_violate),
+                    .script = std::move(script)};
+    result.environment.clients = 0;
+    result.environment.load = {.kind = kind, .ttl = 10min, .wait = 30s, .command_timeout = 30s};
+    return result;
+}
+
+scenario make_lost_lock(const std::string& kind, const std::string& title, const std::string& fault) {
+    const auto script = [fault](test_environment& env) { controls::lose_held_lock(env, fault); };
+    auto result = make_control(kind, title, script, {"mutual_exclusion", "truthful_results"});
+    result.by.exclusion_may_break = true;
+    return result;
+}
+
+// Shows that each checker can fail, with a kind of lock that has fencing tokens.
+void add_controls(std::vector<scenario>& table, const std::string& kind) {
+    table.push_back(make_lost_lock(kind, "flush", "flush_all"));
+
+    // A register loses updates unless it checks the fencing token on both reads and writes.
+    const auto add_lost_update = [&](const std::string& title, fencing_checks checks) {
+        auto& added = table.emplace_back(make_lost_lock(kind, title, "flush_all"));
+        added.environment.checks = checks;
+        added.must_violate.insert(added.must_violate.end(), {"fenced_access", "no_lost_updates"});
+    };
+    add_lost_update("flush_writes_fenced", fencing_checks::writes);
+    add_lost_update("flush_unfenced", fencing_checks::off);
+
+    const auto add_bug = [&](injected_bug which, const std::string& title, void (*script)(test_environment&),
+                             names must_violate) -> scenario& {
+        auto& added = table.emplace_back(make_control(kind, title, script, std::move(must_violate)));
+        added.environment.load.bug = which;
+        return added;
+    };
+    add_bug(injected_bug::ignores_expiry, "ignores_expiry", controls::outlive_lease, {"mutual_exclusion"});
+    add_bug(injected_bug::deletes_the_key, "deletes_the_key", controls::outlive_lease,
+            {"mutual_exclusion", "truthful_results"});
+    add_bug(injected_bug::hides_the_loss, "hides_the_loss", controls::outlive_lease, {"truthful_results"});
+    add_bug(injected_bug::decreases_tokens, "decreases_tokens", controls::acquire_twice, {"increasing_tokens"});
+    add_bug(injected_bug::returns_late, "returns_late", controls::acquire_twice, {"bounded_waits"}).by.lateness = 1s;
+    add_bug(injected_bug::removes_the_ttl, "removes_the_ttl", controls::abandon_lock, {"no_leaks"});
+}
+
+// The clients arrive in bursts and take the lock in turn. No lease expires, so only a release lets a waiter in.
+scenario make_sparse(const std::string& kind) {
+    auto result = make(kind, "sparse", {}, {.idle = 400ms});
+    result.environment.clients = 4;
+    result.environment.load.pace = pace::sparse;
+    result.environment.load.ttl = 16s;
+    result.environment.load.wait = 3s;
+    result.environment.load.hold = 30ms;
+    return result;
+}
+
+// No lease expires and the lock name keeps changing, so that each history suits the linearizability check.
+scenario make_brief(const std::string& kind, const std::string& title, names faults) {
+    auto result = make(kind, title, std::move(faults), {.lateness = 2'000ms, .idle = 60s, .search = true});
+    result.environment.clients = 4;
+    result.environment.load.pace = pace::brief;
+    result.environment.load.ttl = 2s;
+    return result;
+}
+
+// Each way to lose data gives the lock two holders, but fencing must still protect the register.
+void add_lost_locks(std::vector<scenario>& table, const std::string& kind) {
+    table.push_back(make_lost_lock(kind, "evict", "evict_all"));
+    table.push_back(make_lost_lock(kind, "restart_empty", "restart_server"));
+    auto& failover = table.emplace_back(make_lost_lock(kind, "fail_over", "promote_replica"));
+    failover.environment.kind = deployment::replica_pair;
+    failover.script = [lose_lock = failover.script](test_environment& env) {
+        env.pair().stop_replication();
+        lose_lock(env);
+    };
+}
 
 std::vector<scenario> make_scenarios() {
     std::vector<scenario> table;
@@ -36,14 +153,18 @@ std::vector<scenario> make_scenarios() {
     guarded.may_violate = {"no_leaks"};
     guarded.environment.load.hold = 80ms;  // longer than an acquire takes, or some permits stay unused
     add(make_data_loss("fenced", "flush", "flush_all", {"mutual_exclusion", "truthful_results"}));
+    auto& restarted = add(make_faulty("fenced", "restart_on_disk", {"restart_server"}, for_servers));
+    restarted.environment.on_disk = true;
+    restarted.pause = 300ms;
+    add(make_sparse("fenced"));
+    add(make_brief("fenced", "brief", {"kill_client", "flush_scripts"}));
+    add(make_brief("fenced", "brief_links", {"swallow_reply", "cut_links"})).by.resends = true;
 
     add_controls(table, "fenced");
-    // Known failure modes of the core.
+    add_lost_locks(table, "fenced");
+    // Documented failure modes.
     table.push_back(make_control("naive", "abandoned", controls::abandon_lock, {"no_leaks"}));
     table.push_back(make_control("clock_semaphore", "skew", controls::acquire_with_slow_clock, {"permit_limit"}));
-#ifdef TRANCA_TEST_MANAGED
-    add_managed_scenarios(table);
-#endif
     return table;
 }
 

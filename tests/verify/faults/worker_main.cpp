@@ -20,28 +20,11 @@ void report_leftover(const workload_settings& settings, const std::string& entry
     history_writer{settings.file}.write({.operation = op::leftover, .why = entry});
 }
 
-// Records the start of a client as an outage, because a short wait may fail while the client is still connecting.
-void record_start(const workload_settings& settings) {
-    const history_writer log{settings.file};
-    for (const auto* const change : {"outage", "restored"})
-        log.write({.attempt = change, .target = ::getpid()});
-}
-
 void run(const workload_settings& settings) {
-    const bool is_steady = settings.pace == pace::steady;
-    const auto load = make_workload(settings);
-    if (is_steady) record_start(settings);
-    std::stop_source cancel_waits;  // only the waits of pace::steady are long enough to need it
-    const auto stop = is_steady ? cancel_waits.get_token() : std::stop_token{};
+    const workload load{settings};
     std::vector<std::jthread> threads;
-    for (std::int64_t thread = 0; thread < settings.threads + settings.long_holders; ++thread)
-        threads.emplace_back([&, thread] { worker{settings, *load, thread, stop}.run(); });
-    if (is_steady) {
-        for (; !should_exit; sleep_for(10ms))
-            load->run_requested_gray_failure();
-        cancel_waits.request_stop();
-        return;  // skips the memory check, because a gray failure may allocate a lot
-    }
+    for (std::int64_t thread = 0; thread < settings.threads; ++thread)
+        threads.emplace_back([&, thread] { worker{settings, load, thread}.run(); });
     for (const testing::deadline warm_up{1s}; !should_exit && !warm_up.expired();)
         sleep_for(1ms);
     const auto memory = testing::resident_bytes();
@@ -58,7 +41,7 @@ int main(int argc, char** argv) {
     try {
         if (argc != 2) throw std::runtime_error{"the settings are missing"};
         std::signal(SIGTERM, [](int) { should_exit = true; });
-        const auto settings = nlohmann::json::parse(argv[1]).get<workload_settings>();
+        const auto settings = settings_from_line(argv[1]);
         const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::thread_count();
         run(settings);
         const bool is_clean = tranca::testing::eventually(2s, [&] {

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 #include <stdexcept>
-#include <utility>
 
 #include <tranca/tranca.hpp>
 
-#ifdef TRANCA_TEST_MANAGED
-#include "verify/faults/managed/extension.hpp"
-#endif
+#include "verify/faults/fields.hpp"
+#include "verify/faults/history.hpp"
 
 namespace tranca::faults_test {
 
@@ -16,72 +14,21 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class core_guard final : public held_lock {
-public:
-    explicit core_guard(guard held) : held_{std::move(held)} {}
-
-    bool is_valid() const override { return static_cast<bool>(held_); }
-    clock::time_point safe_until() const override { return held_.safe_until(); }
-    std::uint64_t fence(const std::string& /*name*/) const override { return held_.fence().value_or(0); }
-    bool extend() override { return held_.extend(); }
-    release_result release() override { return held_.release(); }
-    void abandon() override { held_.abandon(); }
-
-private:
-    guard held_;
-};
-
-// All threads of a client share its connection, and so wait in its local queues.
-class core_workload final : public workload {
-public:
-    explicit core_workload(const workload_settings& settings)
-        : settings_{settings}, redis_{with_timeouts(settings.urls.front(), settings)} {}
-
-    turn next(std::mt19937_64& random, std::int64_t /*thread*/) const override {
-        if (settings_.kind != "multi_lock") return make_turn(settings_.ttl, settings_.limit);
-        const auto names = some_names("thing", random);
-        auto result = turn_on(multi_lock{redis_, names, {settings_.ttl}}, settings_.ttl);
-        result.names = names;
-        return result;
-    }
-
-    turn exclusive_turn(const lease_terms& lease) const override { return make_turn(lease.ttl, 1); }
-    void command(const arguments& name_and_arguments) const override { redis_.command(name_and_arguments); }
-
-private:
-    static turn turn_on(const auto& lock, milliseconds ttl, std::int64_t permits = 0) {
-        const auto acquire = [lock](milliseconds wait, bool /*is_async*/, const std::stop_token& stop) -> any_guard {
-            auto held = lock.try_acquire_for(wait, stop);
-            if (held.empty()) return nullptr;
-            return std::make_unique<core_guard>(std::move(held));
-        };
-        return {.names = {"thing"}, .acquire = acquire, .permits = permits, .lease = {.ttl = ttl, .renew_every = 0ms}};
-    }
-
-    turn make_turn(milliseconds ttl, std::int64_t limit) const {
-        const auto& kind = settings_.kind;
-        if (kind == "naive") return turn_on(naive_lock{redis_, "thing"}, ttl);
-        if (kind == "px") return turn_on(px_lock{redis_, "thing", {ttl}}, ttl);
-        if (kind == "fenced") return turn_on(fenced_lock{redis_, "thing", {ttl}}, ttl);
-        if (kind == "atomic_semaphore") return turn_on(atomic_semaphore{redis_, "thing", limit, {ttl}}, ttl, 1);
-        if (kind == "guarded_semaphore")
-            return turn_on(guarded_semaphore{redis_, "thing", limit, {ttl}, {300ms}}, ttl, 1);
-        if (kind != "clock_semaphore") throw std::runtime_error{"unknown kind of lock: " + kind};
-        const auto slow_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
-        return turn_on(clock_semaphore{redis_, "thing", limit, {.ttl = ttl, .now = slow_clock}}, ttl, 1);
-    }
-
-    workload_settings settings_;
-    connection redis_;
-};
-
-}  // namespace
-
-std::unique_ptr<workload> make_workload(const workload_settings& settings) {
-#ifdef TRANCA_TEST_MANAGED
-    if (is_managed_kind(settings.kind)) return make_managed_workload(settings);
-#endif
-    return std::make_unique<core_workload>(settings);
+void each_field(workload_settings& settings, const auto& use) {
+    use("kind", settings.kind);
+    use("urls", settings.urls);
+    use("file", settings.file);
+    use("resource", settings.resource);
+    use("seed", settings.seed);
+    use("client", settings.client);
+    use("threads", settings.threads);
+    use("ttl", settings.ttl);
+    use("wait", settings.wait);
+    use("hold", settings.hold);
+    use("limit", settings.limit);
+    use("pace", settings.pace);
+    use("bug", settings.bug);
+    use("command_timeout", settings.command_timeout);
 }
 
 std::string with_timeouts(const std::string& url, const workload_settings& settings) {
@@ -89,11 +36,54 @@ std::string with_timeouts(const std::string& url, const workload_settings& setti
     return url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout;
 }
 
+// Returns one or two of three names that begin with `name`, in random order.
 std::vector<std::string> some_names(const std::string& name, std::mt19937_64& random) {
     std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
     std::ranges::shuffle(names, random);
     names.resize(1 + random() % 2);
     return names;
+}
+
+}  // namespace
+
+std::string settings_to_line(workload_settings settings) {
+    std::ostringstream line;
+    each_field(settings, [&](const char* name, const auto& value) { write_field(line, name, value); });
+    return line.str();
+}
+
+workload_settings settings_from_line(const std::string& line) {
+    workload_settings settings;
+    read_fields(line, [&](const auto& use) { each_field(settings, use); });
+    return settings;
+}
+
+workload::workload(const workload_settings& settings)
+    : settings_{settings}, redis_{with_timeouts(settings.urls.front(), settings)} {}
+
+turn workload::next(std::mt19937_64& random) const {
+    std::string name = "thing";
+    if (settings_.pace == pace::brief) name += std::to_string(now() / (25 * per_ms));
+    const auto names = settings_.kind == "multi_lock" ? some_names(name, random) : std::vector{name};
+    return make_turn(names, settings_.ttl, settings_.limit);
+}
+
+turn workload::make_turn(const std::vector<std::string>& names, milliseconds ttl, std::int64_t limit) const {
+    const auto& kind = settings_.kind;
+    const auto& name = names.front();
+    const auto turn_on = [&]<class Lock>(const Lock& lock) {
+        return turn{
+            .names = names, .lock = std::make_shared<Lock>(lock), .ttl = ttl, .is_permit = kind.ends_with("semaphore")};
+    };
+    if (kind == "naive") return turn_on(naive_lock{redis_, name});
+    if (kind == "px") return turn_on(px_lock{redis_, name, {ttl}});
+    if (kind == "fenced") return turn_on(fenced_lock{redis_, name, {ttl}});
+    if (kind == "multi_lock") return turn_on(multi_lock{redis_, names, {ttl}});
+    if (kind == "atomic_semaphore") return turn_on(atomic_semaphore{redis_, name, limit, {ttl}});
+    if (kind == "guarded_semaphore") return turn_on(guarded_semaphore{redis_, name, limit, {ttl}, {300ms}});
+    if (kind != "clock_semaphore") throw std::runtime_error{"unknown kind of lock: " + kind};
+    const auto slow_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
+    return turn_on(clock_semaphore{redis_, name, limit, {.ttl = ttl, .now = slow_clock}});
 }
 
 }  // namespace tranca::faults_test

@@ -1,16 +1,15 @@
 #include "verify/interleave/diagram.hpp"
 
 #include "support/resp.hpp"
-#include "verify/interleave/extension.hpp"
 
 namespace tranca::interleave {
 
 namespace {
 
-// Also matches an owner token that is followed by a label, or by a host in the core.
+// Also matches an owner token that is followed by a host.
 bool begins_with_token(std::string_view word) {
     return word.size() >= token_size && word.find_first_not_of("0123456789abcdef") >= token_size &&
-           (word.size() == token_size || word[token_size] == '|' || word[token_size] == '-' || word[token_size] == '@');
+           (word.size() == token_size || word[token_size] == '@');
 }
 
 }  // namespace
@@ -25,16 +24,7 @@ std::vector<std::string> tokens_in(std::string_view bytes) {
     return tokens;
 }
 
-void load_all_scripts(testing::raw_client& raw) {
-    for (const auto& entry : all_scripts())
-        if (raw.checked_command({"SCRIPT", "LOAD", entry.text}).text != entry.sha1)
-            throw std::logic_error("the hash of " + entry.text + " is wrong");
-}
-
 std::string diagram::describe(const std::vector<std::string>& command) const {
-    if (command.size() > 3 && command[0].starts_with("EVAL"))
-        for (const auto& entry : all_scripts())
-            if (command[1] == entry.sha1 || command[1] == entry.text) return entry.name + " " + command[3];
     if (command.size() > 3 && command[0] == "EVAL") return "EVAL ... " + command[3];
     std::string result;
     for (const auto& word : command) {

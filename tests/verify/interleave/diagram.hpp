@@ -1,12 +1,10 @@
 // Draws a schedule as text, with one column per client and one line per step.
 //
 //     diagram steps{2};
-//     steps.add_request(0, bytes);                     // "SET lock:thing <A> NX PX 60000", "acquire lock:thing"
+//     steps.add_request(0, bytes);                     // "SET lock:thing <A> NX PX 60000", "EVAL ... lock:thing"
 //     steps.add(0, "CRASHES");  steps.add_remark("TIME PASSES");
 //     std::cout << steps.text();
 #pragma once
-
-#include "support/raw_client.hpp"
 
 namespace tranca::interleave {
 
@@ -14,9 +12,6 @@ inline constexpr std::size_t token_size = 32;
 
 // Returns the owner tokens in a request.
 [[nodiscard]] std::vector<std::string> tokens_in(std::string_view bytes);
-
-// Preloads the library's scripts, so that no request gets a NOSCRIPT reply.
-void load_all_scripts(testing::raw_client& raw);
 
 class diagram {
 public:

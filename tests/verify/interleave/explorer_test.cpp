@@ -6,11 +6,11 @@ namespace {
 
 using Explorer = Interleaved;
 
-tranca::px_lock px_lock_of(worker& self) { return {self.core_connection(), "thing", {.ttl = long_ttl}}; }
+tranca::px_lock px_lock_of(worker& self) { return {self.redis(), "thing", {.ttl = long_ttl}}; }
 
 void ping_twice(worker& self) {
-    self.core_connection().command("PING");
-    self.core_connection().command("PING");
+    self.redis().command("PING");
+    self.redis().command("PING");
 }
 
 TEST_F(Explorer, RunsEveryOrderOnce) {
@@ -29,7 +29,7 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
 
 TEST_F(Explorer, FindsAFencingTokenIssuedBeforeTheLock) {
     const auto hold = [](worker& self) {
-        const auto number = self.core_connection().command("INCR", "number").integer();
+        const auto number = self.redis().command("INCR", "number").integer();
         auto held = px_lock_of(self).try_acquire();
         if (!held) return;
         self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
@@ -60,21 +60,14 @@ TEST_F(Explorer, ReportsAScenarioThatIsNotDeterministic) {
 
 TEST_F(Explorer, RealTimeDoesNotExpireALease) {
     const auto hold = [](worker& self) {
-        auto held = tranca::px_lock{self.core_connection(), "thing", {.ttl = 100ms}}.try_acquire();
+        auto held = tranca::px_lock{self.redis(), "thing", {.ttl = 100ms}}.try_acquire();
         std::this_thread::sleep_for(150ms);
         self.holds_and_releases(held, {{"it"}});
     };
     expect_no_violation(lock_scenario("a stalled machine", {hold}));
 }
 
-TEST(Holders, DuplicatePermitOrStaleFencingTokenIsAViolation) {
-    holders permits{3, 3};
-    permits.enter(0, {{"it"}, mode::counted, {}, {0}});
-    permits.enter(1, {{"it"}, mode::counted, {}, {1}});
-    EXPECT_EQ(permits.violation(), std::nullopt);
-    permits.enter(2, {{"it"}, mode::counted, {}, {1}});
-    EXPECT_EQ(permits.violation(), "two have the same permit of it");
-
+TEST(Holders, StaleFencingTokenIsAViolation) {
     holders readers{2, 1};
     readers.enter(0, {{"it"}, mode::shared, 7});
     readers.begin_acquire(1);

@@ -16,8 +16,6 @@ struct hold {
     std::vector<std::string> names;
     mode how = mode::exclusive;
     std::optional<std::uint64_t> fence{};
-    std::vector<std::int64_t> permits{};  // permit numbers
-    std::int64_t weight = 1;
 };
 
 class holders {
@@ -28,8 +26,7 @@ public:
     void begin_acquire(std::size_t client) { fences_before_[client] = fences_; }
 
     void enter(std::size_t client, const hold& claim) {
-        if (const auto conflict = holding_.enter(client, {claim.names, claim.how, claim.weight, claim.permits}))
-            report(*conflict);
+        if (const auto conflict = holding_.enter(client, {claim.names, claim.how})) report(*conflict);
         for (const auto& name : claim.names) {
             if (!claim.fence) continue;
             const auto before = fences_before_[client][name];

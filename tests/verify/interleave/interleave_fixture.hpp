@@ -1,7 +1,7 @@
 // The fixture of the interleaving tests, and the client code that most scenarios share.
 //
-//     TEST_F(InterleavedMutex, IsHeldByOne) {
-//         expect_no_violation({.name = "mutex", .clients = times(2, try_mutex), .is_free = no_key("lock:thing")});
+//     TEST_F(InterleavedPrimitive, IsHeldByOne) {
+//         expect_no_violation({.name = "px_lock", .clients = times(2, try_px_lock), .is_free = no_key("lock:thing")});
 //     }
 #pragma once
 
@@ -15,7 +15,7 @@ namespace tranca::interleave {
 
 using namespace std::chrono_literals;
 
-// The TTL for the core locks, which are never renewed.
+// A TTL that ends only if the schedule lets it expire.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
 // A timeout that never expires within a schedule.
@@ -43,12 +43,8 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
     return std::vector<body>(count, work);
 }
 
-[[nodiscard]] inline body twice(const body& work) {
-    return [work](worker& self) { work(self), work(self); };
-}
-
 [[nodiscard]] inline scenario::free_check no_key(const std::string& name) {
-    return [name](testing::raw_client& raw, std::size_t, bool) { return raw.exists(name) == 0; };
+    return [name](testing::raw_client& raw, std::size_t) { return raw.exists(name) == 0; };
 }
 
 // Returns the members of a sorted set of holders whose leases have not expired.
@@ -74,27 +70,17 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
 }
 inline const fault_budget one_fault = any_faults(1), two_faults = any_faults(2), four_faults = any_faults(4);
 
-// Notifications that are lost, repeated, or delivered after time has passed.
-inline const fault_budget notification_faults{
-    {action::lost_notification, action::repeated_notification, action::timer, action::pause, action::expiry}, 2};
-
-[[nodiscard]] inline scenario without_notifications(scenario setup) {
-    setup.name += ", without notifications";
-    setup.has_notifications = false;
-    return setup;
-}
-
-// Pins this process and any server started later to one core. Only one thread runs at a time, so this avoids the cost
-// of waking another core.
-inline void pin_to_one_core() {
+// Pins this process and any server started later to one CPU. Only one thread runs at a time, so this avoids the cost
+// of waking another CPU.
+inline void pin_to_one_cpu() {
     cpu_set_t allowed, only;
     if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;
-    std::vector<std::size_t> cores;
-    for (std::size_t core = 0; core < CPU_SETSIZE; ++core)
-        if (CPU_ISSET(core, &allowed)) cores.push_back(core);
-    const char* const shard = std::getenv("GTEST_SHARD_INDEX");  // spreads the shards over the cores
+    std::vector<std::size_t> cpus;
+    for (std::size_t cpu = 0; cpu < CPU_SETSIZE; ++cpu)
+        if (CPU_ISSET(cpu, &allowed)) cpus.push_back(cpu);
+    const char* const shard = std::getenv("GTEST_SHARD_INDEX");  // spreads the shards over the CPUs
     CPU_ZERO(&only);
-    CPU_SET(cores.at((shard != nullptr ? std::strtoul(shard, nullptr, 10) : 0) % cores.size()), &only);
+    CPU_SET(cpus.at((shard != nullptr ? std::strtoul(shard, nullptr, 10) : 0) % cpus.size()), &only);
     ::sched_setaffinity(0, sizeof only, &only);
 }
 
@@ -153,7 +139,7 @@ protected:
     }
 
     static testing::redis_server& server() {
-        static const auto instance = (pin_to_one_core(), start_server_with_frozen_clock());
+        static const auto instance = (pin_to_one_cpu(), start_server_with_frozen_clock());
         return *instance;
     }
 };

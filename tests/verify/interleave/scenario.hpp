@@ -1,7 +1,7 @@
 // A scenario describes what the clients do, which faults can occur and which invariants must hold.
 //
-//     scenario two{.name = "mutex", .clients = {try_mutex, try_mutex}, .symmetric = true, .locks = {"lock:thing"}};
-//     const auto result = explore(server, two);
+//     scenario two{.name = "px_lock", .clients = {try_px_lock, try_px_lock}, .symmetric = true, .locks =
+//     {"lock:thing"}}; const auto result = explore(server, two);
 #pragma once
 
 #include "support/raw_client.hpp"
@@ -13,21 +13,16 @@ using body = std::function<void(worker&)>;  // ordinary code that uses the libra
 
 // One event in a schedule. Each has a symbol, so that a schedule can be printed and replayed, as in "A B A~ x".
 enum class action {
-    // Normal events. A notification is delayed by choosing other steps before it.
-    step,          // A    the server executes the client's request, and the client runs until it waits again
-    notification,  // A+   the client receives its next notification
-    old_request,   // A@   the server executes the request of an earlier late_request
+    // Normal events.
+    step,         // A    the server executes the client's request, and the client runs until it waits again
+    old_request,  // A@   the server executes the request of an earlier late_request
 
-    lost_reply,             // A~   the server executes the request, and then the connection breaks
-    lost_request,           // A^   the connection breaks before that
-    late_request,           // A<   the connection breaks, but the request is still in flight
-    late_reply,             // A>   the server executes the request; the client receives the reply with its next step
-    lost_notification,      // A-
-    repeated_notification,  // A=   the client receives the notification, and will receive it again
-    lost_subscription,      // A/   the client polls from now on
-    stop,                   // A?   a waiter gets a stop request
-    crash,                  // A!
-    freeze,                 // A*   the client never runs again, and its subscription stays
+    lost_reply,    // A~   the server executes the request, and then the connection breaks
+    lost_request,  // A^   the connection breaks before that
+    late_request,  // A<   the connection breaks, but the request is still in flight
+    late_reply,    // A>   the server executes the request; the client receives the reply with its next step
+    stop,          // A?   a waiter gets a stop request
+    crash,         // A!
 
     timer,         // t    time passes until the first waiter wants to retry
     pause,         // p    1.5 seconds pass
@@ -43,8 +38,8 @@ struct fault_budget {
 };
 
 struct scenario {
-    // Returns whether the client could acquire the lock now. `holds` is true for a reader that waits to upgrade.
-    using free_check = std::function<bool(testing::raw_client&, std::size_t client, bool holds)>;
+    // Returns whether the client could acquire the lock now.
+    using free_check = std::function<bool(testing::raw_client&, std::size_t client)>;
 
     std::string name;
     std::vector<body> clients;
@@ -59,9 +54,7 @@ struct scenario {
 
     free_check is_free{};
     bool busy_only_if_held = false;  // reporting a free lock as busy is a violation
-    bool has_notifications = true;   // if false, no client may subscribe
     bool ignores_expiry = false;     // holders do not check their guards
-    std::function<void()> prepare{};
     std::function<std::string(testing::raw_client&)> violation_at_end{};  // returns an empty string if there is none
 };
 

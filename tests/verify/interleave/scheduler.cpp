@@ -6,7 +6,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::string_view symbols = " +@~^<>-=/?!*tpxfe";  // in the order of `action`
+constexpr std::string_view symbols = " @~^<>?!tpxfe";  // in the order of `action`
 
 constexpr std::size_t longest_schedule = 200;  // a schedule with more steps counts as a livelock
 
@@ -19,13 +19,8 @@ constexpr const char* shorten_expiries = R"lua(
 local time = tonumber(ARGV[1])
 for _, member in ipairs(redis.call('ZRANGE', ARGV[2], 0, -1)) do redis.call('ZINCRBY', ARGV[2], -time, member) end
 for _, key in ipairs(redis.call('KEYS', '*')) do
-  local tickets = key:find('tickets$') and redis.call('HGETALL', key) or {}
-  for i = 1, #tickets, 2 do
-    local expiry, rest = tickets[i + 1]:match('(%d+)(.*)')
-    redis.call('HSET', key, tickets[i], string.format('%.0f', expiry - time) .. rest)
-  end
   local left = redis.call('PTTL', key)
-  if left >= 0 and not key:find(':fences$') and not key:find(':state$') then redis.call('PEXPIRE', key, left - time) end
+  if left >= 0 and not key:find(':fences$') then redis.call('PEXPIRE', key, left - time) end
 end
 )lua";
 
@@ -60,7 +55,6 @@ scheduler::scheduler(testing::redis_server& server, const scenario& setup)
               .holders = {setup.clients.size(), setup.limit}} {
     for (std::size_t number = 0; number < setup.clients.size(); ++number)
         workers_.push_back(std::make_unique<worker>(shared_, number, server.unix_socket()));
-    load_all_scripts(shared_.raw);
     // A client checks its permissions once, which would add steps to the first schedule only.
     warm_up_ = run([](const choices&) { return std::size_t{0}; }, true);
 }
@@ -71,7 +65,6 @@ outcome scheduler::run(const chooser& choose, bool draws) {
     for (auto possible = steps_and_faults(); should_continue() && !possible.empty(); possible = steps_and_faults()) {
         outcome_.schedule.push_back(possible.at(choose(possible)));
         perform(outcome_.schedule.back());
-        check_sleepers();
         if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("the schedule never ends");
     }
     if (should_continue()) let_waiters_finish();
@@ -81,7 +74,6 @@ outcome scheduler::run(const chooser& choose, bool draws) {
     if (shared_.picture) outcome_.picture = std::exchange(shared_.picture, std::nullopt)->text();
     for (const auto& client : workers_)
         client->run_to_end();
-    if (has_occurred({action::script_flush})) load_all_scripts(shared_.raw);
     return outcome_;
 }
 
@@ -89,10 +81,8 @@ void scheduler::begin(bool draws) {
     for (const auto& client : workers_)
         client->reset();
     shared_.raw.checked_command({"EVAL", delete_all_keys, "0"});
-    if (setup_.prepare) setup_.prepare();
     restart_token_sequence();
     outcome_ = {};
-    may_miss_notification_ = !setup_.has_notifications;
     shared_.in_doubt = shared_.has_time_passed = shared_.has_evicted = false;
     shared_.holders = {setup_.clients.size(), setup_.limit};
     if (draws) shared_.picture.emplace(workers_.size());
@@ -108,7 +98,7 @@ choices scheduler::steps() const {
     for (const auto& client : workers_) {
         const auto number = client->number();
         if (setup_.symmetric && number > 0 && !client->has_begun() && !workers_[number - 1]->has_begun()) break;
-        for (const auto kind : {action::step, action::notification, action::old_request})
+        for (const auto kind : {action::step, action::old_request})
             if (client->can(kind)) result.push_back({kind, number});
     }
     const auto last = outcome_.schedule.empty() ? 0 : outcome_.schedule.back().client;
@@ -153,24 +143,12 @@ void scheduler::perform(const choice& next) {
     case action::eviction:
         if (shared_.picture) shared_.picture->add_remark("THE LOCK IS EVICTED");
         outcome_.is_redundant = shared_.raw.del(setup_.locks.front()) == 0;
-        may_miss_notification_ = shared_.has_evicted = true;
+        shared_.has_evicted = true;
         return;
-    case action::crash:  // a release skips a dead waiter, so that crash cannot explain a lost wakeup
-        may_miss_notification_ |=
-            !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
-        // A polling waiter is the exception: nothing shows that it is dead, so its ticket stays until it expires.
-        may_miss_notification_ |= std::ranges::any_of(outcome_.schedule, [&](const choice& earlier) {
-            return earlier.kind == action::lost_subscription && earlier.client == next.client;
-        });
-        break;
     case action::late_request: shared_.in_doubt = true; break;
-    case action::lost_notification:
-    case action::freeze: may_miss_notification_ = true; break;
     default: break;
     }
     client.perform(next.kind);
-    for (const auto& receiver : workers_)
-        receiver->read_notifications();
 }
 
 // Time advances in half seconds plus a margin, so that timers that are almost simultaneous fire together.
@@ -204,30 +182,6 @@ std::optional<clock::duration> scheduler::time_until_first_expiry() {
     return first == times_left.end() ? std::nullopt : std::optional<clock::duration>{milliseconds{*first}};
 }
 
-void scheduler::check_sleepers() {
-    const auto is_broken_connection = [](const choice& chosen) {
-        return chosen.kind == action::lost_reply || chosen.kind == action::lost_request;
-    };
-    const bool may_pause_before_retry = std::ranges::count_if(outcome_.schedule, is_broken_connection) > 1;
-    const bool has_stale_busy_reply = shared_.has_time_passed && has_occurred({action::late_reply});
-    if (may_miss_notification_ || may_pause_before_retry || has_stale_busy_reply || shared_.in_doubt || !setup_.is_free)
-        return;
-    std::vector<std::size_t> sleepers;
-    for (const auto& client : workers_) {
-        const bool polls = client->wakes_at() < virtual_now() + 250ms;
-        if (client->is_asleep() && !polls) sleepers.push_back(client->number());
-        else if (client->is_alive() && !client->is_about_to_release()) return;
-    }
-    if (sleepers.empty()) return;
-    const auto could_acquire = [&](std::size_t number) {
-        return setup_.is_free(shared_.raw, number, shared_.holders.is_holder(number));
-    };
-    // A dead waiter at the front of the queue blocks the others until the next release.
-    if (!has_occurred({action::crash}) && std::ranges::all_of(sleepers, could_acquire))
-        shared_.holders.report(workers_[sleepers.front()]->letter() + " sleeps while the lock is free");
-    if (steps().empty()) shared_.holders.report("a client sleeps, but no other client is left to wake it");
-}
-
 // Runs the remaining waiters to completion without branching.
 void scheduler::let_waiters_finish() {
     for (std::size_t count = 0; count < longest_schedule && !shared_.holders.violation(); ++count) {
@@ -243,9 +197,9 @@ void scheduler::check_final_state() {
     if (setup_.violation_at_end)
         if (const auto violation = setup_.violation_at_end(shared_.raw); !violation.empty())
             shared_.holders.report(violation);
-    if (!has_occurred({action::crash, action::freeze}) && !shared_.in_doubt && setup_.is_free)
+    if (!has_occurred({action::crash}) && !shared_.in_doubt && setup_.is_free)
         for (const auto& client : workers_)
-            if (!setup_.is_free(shared_.raw, client->number(), false))
+            if (!setup_.is_free(shared_.raw, client->number()))
                 shared_.holders.report("the lock is still held after all clients have finished");
     for (const auto& key : shared_.raw.checked_command({"EVAL", keys_without_ttl, "0"}).items)
         if (std::ranges::count(setup_.has_no_ttl, key.text) == 0)

@@ -9,11 +9,8 @@
 // Time passes only when the schedule says so. The clients' virtual clock then advances, and every expiry on the server
 // is brought forward by the same amount.
 //
-// In addition to the violations in holders.hpp and worker.hpp, the scheduler detects:
-//
-// - A lost wakeup: all waiters sleep although they could acquire the lock, or although nobody is left to release it.
-//   This is allowed if a notification may have been lost, because a timer then wakes the waiter.
-// - A leak: a key has no TTL at the end, or a lock is still held although no client has crashed or is in doubt.
+// In addition to the violations in holders.hpp and worker.hpp, the scheduler detects a waiter that never gets the lock,
+// and leaks: a key has no TTL at the end, or a lock is still held although no client has crashed or is in doubt.
 #pragma once
 
 #include "support/redis_server.hpp"
@@ -70,7 +67,6 @@ private:
     [[nodiscard]] std::optional<clock::duration> time_until_first_expiry();
 
     // Checking the invariants.
-    void check_sleepers();
     void let_waiters_finish();
     void check_final_state();
 
@@ -81,7 +77,6 @@ private:
 
     // State of the current schedule.
     outcome outcome_;
-    bool may_miss_notification_ = false;
 };
 
 }  // namespace tranca::interleave

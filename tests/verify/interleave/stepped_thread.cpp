@@ -1,9 +1,7 @@
 #include "verify/interleave/stepped_thread.hpp"
 
 #include <dlfcn.h>
-#include <linux/futex.h>
 #include <poll.h>
-#include <sys/syscall.h>
 
 #include "support/seed.hpp"
 
@@ -18,13 +16,11 @@ constinit std::atomic<std::int64_t> virtual_nanoseconds{std::chrono::nanoseconds
 constinit std::uint64_t token_count = 0;
 std::mt19937_64 token_jitter;
 
-// Returns the C library's version of a function. It avoids a guarded static variable, because the guard may call
-// syscall().
+// Returns the C library's version of a function.
 template <class Function>
 Function original(const char* name) {
-    static constinit std::atomic<void*> address{nullptr};
-    if (address == nullptr) address = ::dlsym(RTLD_NEXT, name);
-    return reinterpret_cast<Function>(address.load());
+    static void* const address = ::dlsym(RTLD_NEXT, name);
+    return reinterpret_cast<Function>(address);
 }
 
 clock::time_point time_after(const timespec& limit) {
@@ -41,7 +37,6 @@ void advance_virtual_clock(clock::duration time) noexcept {
 void restart_token_sequence() { token_jitter.seed(testing::seed("token jitter")); }
 
 // These are defined by symbol name, because the C library's headers may define the functions inline.
-[[gnu::visibility("default")]] long stepped_syscall(long number, long, long, long, long, long, long) __asm__("syscall");
 [[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
 [[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit,
                                                  const sigset_t* mask) __asm__("ppoll");
@@ -55,15 +50,6 @@ int stepped_getentropy(unsigned char* bytes, std::size_t size) {
     auto value = ++token_count * 256 + token_jitter() % 256;
     for (auto index = size; index > 0; value /= 256)
         bytes[--index] = static_cast<unsigned char>(value % 256);
-    return 0;
-}
-
-// Returning early is safe, because callers of a futex must handle spurious wakeups.
-long stepped_syscall(long number, long first, long operation, long third, long limit, long fifth, long sixth) {
-    if (current_thread == nullptr || number != SYS_futex || static_cast<int>(operation) != FUTEX_WAIT_PRIVATE ||
-        limit == 0)
-        return original<long (*)(long, ...)>("syscall")(number, first, operation, third, limit, fifth, sixth);
-    current_thread->stop(time_after(*reinterpret_cast<const timespec*>(limit)));
     return 0;
 }
 

@@ -17,20 +17,11 @@ redisContext* worker::connect_to_gate() {
 }
 
 void worker::reset() {
-    gate_.reset(shared_.setup.has_notifications);
-    if (shared_.setup.has_notifications && !gate_.is_subscribed()) subscribe();
     stop_ = std::stop_source{};
     tokens_.clear();
-    fence_.reset();
     late_request_.reset();
-    has_begun_ = leaves_with_next_request_ = uses_core_ = false;
+    has_begun_ = leaves_with_next_request_ = false;
     fault_count_ = 0;
-}
-
-// Clients subscribe before the schedule starts, because that involves a thread that the scheduler does not control.
-void worker::subscribe() {
-    thread_.start([this] { background_->subscribe(); });
-    run_to_end();
 }
 
 void worker::run(const body& work) {
@@ -45,7 +36,6 @@ void worker::run(const body& work) {
         shared_.holders.report(std::string{"an exception: "} + failure.what());
     }
     shared_.holders.leave(number_);
-    background_->await_background_calls();
 }
 
 void worker::note(const std::string& text) {
@@ -66,11 +56,11 @@ bool worker::is_holder_in_redis() const {
 
 void worker::record_busy() {
     note("busy");
-    // If one fault hides a grant and another its cleanup, the core leaves that to the connection's next lock operation.
-    if (uses_core_ && fault_count_ > 1 && is_holder_in_redis()) shared_.in_doubt = true;
+    // If one fault hides a grant and another its cleanup, that is left to the connection's next lock operation.
+    if (fault_count_ > 1 && is_holder_in_redis()) shared_.in_doubt = true;
     // Without a fault, the server's state has not changed since it reported the lock as busy.
     const auto& setup = shared_.setup;
-    if (setup.busy_only_if_held && fault_count_ == 0 && setup.is_free(shared_.raw, number_, false))
+    if (setup.busy_only_if_held && fault_count_ == 0 && setup.is_free(shared_.raw, number_))
         shared_.holders.report(letter() + " is told that a free lock is busy");
 }
 
@@ -89,7 +79,6 @@ void worker::enter(const hold& claim, bool is_valid, clock::time_point valid_unt
 }
 
 void worker::check_release(release_result result) {
-    fence_.reset();
     const std::string outcome{tranca::to_string(result)};
     note("release: " + outcome);
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
@@ -112,12 +101,7 @@ bool worker::can(action next) const {
     case action::lost_request:
     case action::late_reply: return is_sending;
     case action::late_request: return is_sending && !late_request_;
-    case action::notification:
-    case action::lost_notification:
-    case action::repeated_notification: return gate_.has_notification();
-    case action::lost_subscription: return is_waiter && gate_.is_subscribed();
     case action::stop: return is_waiter && !stop_.stop_requested();
-    case action::freeze: return is_asleep();
     default: return has_begun();
     }
 }
@@ -128,22 +112,10 @@ void worker::perform(action next) {
         draw(*late_request_, " ~ from the old connection");
         static_cast<void>(gate_.execute(*std::exchange(late_request_, std::nullopt)));
         return;
-    case action::lost_notification: note("(its notification is lost)"); return gate_.drop_notification();
-    case action::crash: gate_.end_subscription(); [[fallthrough]];
-    case action::freeze:
-        note(next == action::crash ? "CRASHES" : "FREEZES");
+    case action::crash:
+        note("CRASHES");
         has_crashed_ = true;
         return shared_.holders.leave(number_);
-    case action::notification:
-    case action::repeated_notification:
-        note("(gets a notification)");
-        gate_.deliver_notification();
-        if (next == action::notification) gate_.drop_notification();
-        break;
-    case action::lost_subscription:
-        note("(loses its subscription)");
-        gate_.end_subscription();
-        break;
     case action::stop:
         note("(gets a stop request)");
         stop_.request_stop();
@@ -182,10 +154,8 @@ void worker::draw(const gate::client_request& outgoing, std::string_view remark)
     if (shared_.picture) shared_.picture->add_request(number_, outgoing.bytes, remark);
 }
 
-// A client that waits for a new connection does not count as blocked, because another thread is connecting for it.
 void worker::run_until_blocked() {
-    for (thread_.resume(); is_alive() && background_->is_connecting(); thread_.resume())
-        std::this_thread::sleep_for(20us);
+    thread_.resume();
     gate_.read_from_client();
 }
 
@@ -193,12 +163,8 @@ void worker::run_to_end() {
     has_begun_ = true;
     has_crashed_ = false;
     stop_.request_stop();
-    for (const testing::deadline limit{60s}; is_alive(); read_notifications()) {
+    for (const testing::deadline limit{60s}; is_alive();) {
         if (limit.expired()) GTEST_LOG_(FATAL) << "a client did not finish";
-        if (can(action::notification)) {
-            perform(action::notification);
-            continue;
-        }
         if (!can(action::step)) run_until_blocked();
         if (is_asleep()) {
             advance_virtual_clock(30s);

@@ -1,7 +1,7 @@
 // One client in a schedule, with its thread, its gate and the locks that it believes it holds.
 //
 //     void try_px_lock(worker& self) {
-//         auto held = px_lock{self.core_connection(), "thing"}.try_acquire();
+//         auto held = px_lock{self.redis(), "thing"}.try_acquire();
 //         if (held.empty()) return self.record_busy();
 //         self.holds_and_releases(held, {{"thing"}});
 //     }
@@ -12,7 +12,6 @@
 #include <tranca/tranca.hpp>
 
 #include "verify/interleave/diagram.hpp"
-#include "verify/interleave/extension.hpp"
 #include "verify/interleave/gate.hpp"
 #include "verify/interleave/holders.hpp"
 #include "verify/interleave/scenario.hpp"
@@ -36,11 +35,7 @@ public:
     worker(shared_state& shared, std::size_t number, const testing::address& server);
 
     // Called by the client code of a scenario.
-    background_client& background() { return *background_; }
-    tranca::connection& core_connection() {
-        uses_core_ = true;
-        return core_connection_;
-    }
+    tranca::connection& redis() { return redis_; }
     testing::raw_client& raw() { return shared_.raw; }  // bypasses the gate, so a command is not a step
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
@@ -48,21 +43,17 @@ public:
     void gives_up();  // a violation unless a stop was requested
 
     /// The claim lasts until the next one, or until the lease expires.
-    void holds(const auto& held, hold claim) {
-        if constexpr (requires { held.permit_numbers(); }) {
-            if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
-            claim.permits.assign(held.permit_numbers().begin(), held.permit_numbers().end());
-        }
+    void holds(const guard& held, hold claim) {
+        if (!claim.fence) claim.fence = held.fence();
         enter(claim, static_cast<bool>(held), held.safe_until());
     }
 
-    void holds_until_next_request(const auto& held, const hold& claim) {
+    void holds_until_next_request(const guard& held, const hold& claim) {
         holds(held, claim);
-        background_->await_background_calls();
         leaves_with_next_request_ = true;
     }
 
-    void holds_and_releases(auto& held, const hold& claim) {
+    void holds_and_releases(guard& held, const hold& claim) {
         holds_until_next_request(held, claim);
         check_release(held.release());
     }
@@ -77,18 +68,15 @@ public:
     [[nodiscard]] std::size_t number() const { return number_; }
     [[nodiscard]] std::string letter() const { return {static_cast<char>('A' + number_)}; }
     [[nodiscard]] bool is_alive() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
-    [[nodiscard]] bool is_asleep() const { return is_alive() && !can(action::step) && !can(action::notification); }
-    [[nodiscard]] bool is_about_to_release() const { return leaves_with_next_request_; }
+    [[nodiscard]] bool is_asleep() const { return is_alive() && !can(action::step); }
     [[nodiscard]] bool has_begun() const { return has_begun_; }
     [[nodiscard]] clock::time_point wakes_at() const { return thread_.wakes_at(); }
-    void read_notifications() { gate_.read_notifications(); }
 
 private:
     [[nodiscard]] redisContext* connect_to_gate();
     void enter(const hold& claim, bool is_valid, clock::time_point valid_until);
     [[nodiscard]] bool is_holder_in_redis() const;
     void check_release(release_result result);
-    void subscribe();
     void run(const body& work);
     void run_until_blocked();
     void send_request(action next);
@@ -97,8 +85,7 @@ private:
     shared_state& shared_;
     std::size_t number_;
     gate gate_;
-    std::unique_ptr<background_client> background_ = make_background_client(gate_);
-    tranca::connection core_connection_{[this] { return connect_to_gate(); }};
+    tranca::connection redis_{[this] { return connect_to_gate(); }};
     stepped_thread thread_;
 
     // State of the current schedule.
@@ -107,10 +94,8 @@ private:
     std::optional<std::pair<gate::client_request, std::string>> late_reply_;
     std::optional<gate::client_request> late_request_;
     clock::time_point valid_until_{};
-    std::optional<std::uint64_t> fence_;  // the current guard's fencing token
     bool leaves_with_next_request_ = false;
-    int fault_count_ = 0;  // requests and replies that were lost or delayed
-    bool uses_core_ = false;
+    int fault_count_ = 0;     // requests and replies that were lost or delayed
     bool has_begun_ = false;  // the client code starts at the first step
     bool has_crashed_ = false;
 };
