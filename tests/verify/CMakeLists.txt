@@ -8,3 +8,6 @@ if(NOT TARGET fmt::fmt)
 endif()
 
 tranca_add_test_directories(interleave faults)
+if(TRANCA_MUTANTS) # set by mutants/run
+  add_subdirectory(mutants)
+endif()

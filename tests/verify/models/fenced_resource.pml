@@ -1,11 +1,11 @@
-/* Models a resource that checks fencing tokens (fenced_read.lua and fenced_write.lua). Each client takes the lock and
+/* Models a resource outside Redis that checks the fencing tokens of a fenced_lock. Each client takes the lock and
  * increments x with a separate read and write, but its lease may expire at any time.
  *
  * Property: x equals the number of acknowledged increments.
  *
  * FENCE=0          The resource is unprotected.
  * FENCE=1          The resource checks and stores the fencing token on writes only.
- * FENCE=2          The resource checks and stores it on both reads and writes, as the library does.
+ * FENCE=2          The resource checks and stores it on both reads and writes, as fenced_lock requires.
  * FENCE=3          Instead of using a fencing token, the client checks that it holds the lock just before it writes.
  * FENCE=5          Instead of using a fencing token, the write is a compare-and-swap.
  * RESET            The counter that issues fencing tokens is lost once.

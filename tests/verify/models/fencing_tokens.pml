@@ -1,4 +1,4 @@
-/* Models the fencing tokens of a single server (detail/protocol/fence.hpp, mutex_fence.lua and permit_fence.lua).
+/* Models the fencing tokens of a single server (detail/protocol/fence.hpp and locks/fenced_lock.hpp).
  *
  * A fencing token comes from a Redis stream ID, "milliseconds-sequence". A new ID is the server's clock or the last
  * ID plus one, whichever is larger, so tokens keep increasing after data loss as long as the clock has advanced. The

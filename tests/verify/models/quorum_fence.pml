@@ -1,5 +1,4 @@
-/* Models the fencing tokens of a lock on three independent masters (try_all() and raise_fence() in
- * detail/runtime/quorum_driver.ipp).
+/* Models a protocol that adds fencing tokens to Redlock, on three independent masters.
  *
  * Each master keeps the largest number that it has seen, and rejects any that is not larger. A client has three rounds:
  * ATTEMPT  The client requests the lock and proposes a number, which becomes its fencing token if a majority grants
@@ -62,7 +61,7 @@ inline begin() {
 #endif
 }
 
-/* The library checks at the very end that the lease is still valid, so the client's keys last until this point. */
+/* A client checks at the very end that the lease is still valid, so the client's keys last until this point. */
 inline hold_and_release() {
 	if
 	:: round[other] == DONE -> assert(fence[me] > fence[other] || (!must_be_larger[me] && fence[me] != fence[other]))

@@ -1,15 +1,16 @@
-/* Shows why neither a renewal nor a repeated acquire may shorten the TTL of a lock (src/managed/lua/mutex_*.lua).
+/* Models how a guard measures its lease (acquirable::attempt() and guard::extend(), which renewing_guard calls).
  *
- * One client acquires the lock and extends its lease with a short or a long TTL. The server may execute any request
- * that was ever sent, at any time, in any order, repeatedly or never. A second client takes the lock if it is free.
+ * One client acquires the lock with one owner token, and keeps extending it. The server may execute any request that
+ * was ever sent, at any time, in any order, repeatedly or never. A second client takes the lock if it is free.
  *
- * Property: the second client never gets the lock while the first considers its lease valid.
+ * Property: the second client never has the lock while the first considers its lease valid.
  *
- * Each of these switches introduces a bug:
- * RENEWAL_SHORTENS  A renewal sets its TTL unconditionally.
- * ACQUIRE_SHORTENS  A repeated acquire sets its TTL unconditionally. */
-#define SHORT 2
-#define LONG 4
+ * Each of these switches introduces a bug or a misuse:
+ * FROM_REPLY   The lease counts from the arrival of the reply, and not from before the request.
+ * FROM_RESEND  The lease counts from a repeated acquire, which finds its own lock and leaves the TTL as it is.
+ * ANY_OWNER    An extension does not compare the owner token.
+ * SHORTER_TTL  Somebody extends the same owner token through a lock object with a shorter TTL. */
+#define TTL 4
 
 mtype = { NOBODY, FIRST, SECOND };
 
@@ -19,50 +20,49 @@ byte key_left;
 
 /* The first client, which reads only the reply to its last request. */
 byte valid_for;
-byte last_ttl = SHORT, age;     /* of the last request; `age` is LONG at most */
-bit is_last_acquire = 1, has_reply;
-bit sent_extension[LONG + 1];   /* indexed by TTL */
+byte age;                       /* of the last request, and TTL at most */
+bit is_extending, has_reply;
 
-#define LARGER(a, b) (a > b -> a : b)
-#ifdef RENEWAL_SHORTENS
-#define AFTER_EXTENSION(ttl) ttl
+#ifdef FROM_REPLY
+#define LEASE TTL
 #else
-#define AFTER_EXTENSION(ttl) LARGER(key_left, ttl)
+#define LEASE (TTL - age)
 #endif
-#ifdef ACQUIRE_SHORTENS
-#define AFTER_ACQUIRE SHORT
+#ifdef ANY_OWNER
+#define MAY_EXTEND (holder != NOBODY)
 #else
-#define AFTER_ACQUIRE LARGER(key_left, SHORT)
+#define MAY_EXTEND (holder == FIRST)
 #endif
-
-inline send_extension(ttl) { sent_extension[ttl] = 1; last_ttl = ttl; age = 0; is_last_acquire = 0; has_reply = 0 }
 
 /* The request may be the last one, or a late copy of an earlier one. */
 inline reply_if(may_be_last) { if :: may_be_last -> has_reply = 1 :: skip fi }
-
-inline run_extension(ttl) { key_left = AFTER_EXTENSION(ttl); reply_if(!is_last_acquire && last_ttl == ttl) }
 
 active proctype steps() {
 end:	do
 	:: atomic {
 	   if
 	   /* The first client. */
-	   :: is_last_acquire && valid_for == 0 -> age = 0; has_reply = 0   /* the client retries */
-	   :: valid_for > 0 -> send_extension(SHORT)
-	   :: valid_for > 0 -> send_extension(LONG)
-	   :: has_reply && (is_last_acquire || valid_for > 0) -> valid_for = LARGER(valid_for, last_ttl - age)
+	   :: has_reply -> valid_for = LEASE; has_reply = 0
+	   :: valid_for > 0 -> is_extending = 1; age = 0; has_reply = 0
+#ifdef FROM_RESEND
+	   :: !is_extending -> age = 0; has_reply = 0
+#endif
 
 	   /* The server. */
-	   :: holder != SECOND -> holder = FIRST; key_left = AFTER_ACQUIRE; reply_if(is_last_acquire)
-	   :: holder == FIRST && sent_extension[SHORT] -> run_extension(SHORT)
-	   :: holder == FIRST && sent_extension[LONG] -> run_extension(LONG)
-	   :: holder == NOBODY -> holder = SECOND; key_left = SHORT; assert(valid_for == 0)
+	   :: holder == NOBODY -> holder = FIRST; key_left = TTL; reply_if(!is_extending)
+	   :: holder == FIRST -> reply_if(!is_extending)
+	   :: is_extending && MAY_EXTEND -> key_left = TTL; reply_if(is_extending)
+#ifdef SHORTER_TTL
+	   :: holder == FIRST -> key_left = TTL / 2
+#endif
+	   :: holder == NOBODY -> holder = SECOND; key_left = TTL
 
 	   /* Time passes. */
-	   :: if :: age < LONG -> age++ :: else fi;
+	   :: if :: age < TTL -> age++ :: else fi;
 	      if :: valid_for > 0 -> valid_for-- :: else fi;
 	      if :: key_left > 1 -> key_left-- :: else -> key_left = 0; holder = NOBODY fi
-	   fi
+	   fi;
+	   assert(holder != SECOND || valid_for == 0)
 	   }
 	od
 }
