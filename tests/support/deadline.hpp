@@ -20,9 +20,6 @@ using std::chrono::milliseconds;
 // How long to wait for something that happens promptly unless there is a bug.
 inline constexpr milliseconds generous_timeout{10'000};
 
-// URL options for a client whose request is meant to time out.
-inline constexpr const char* short_timeouts = "?command_timeout=500ms&connect_timeout=500ms";
-
 class stopwatch {
 public:
     [[nodiscard]] steady::duration elapsed() const { return steady::now() - start_; }

@@ -1,6 +1,6 @@
 // A fake Redis server whose replies are scripted by the test.
 //
-//     fake_server server{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
+//     fake_server server{always("-NOSCRIPT No matching script.\r\n")};
 //     connection redis{server.url()};
 //     EXPECT_LE(server.commands(named("EVALSHA")), 2u);
 //
@@ -37,25 +37,5 @@ public:
 }
 
 [[nodiscard]] inline responder always_error(const std::string& text) { return always("-" + text + "\r\n"); }
-[[nodiscard]] inline responder never_replying() { return always(""); }
-// Closes the connection after reading a command.
-[[nodiscard]] inline responder always_closing(ending how) { return always("", how); }
-
-// Replies with bytes that are not valid RESP.
-[[nodiscard]] inline responder garbage() {
-    using namespace std::string_literals;
-    return always("\x01\xff\x80 this is not Redis\r\n\0\r\n"s);
-}
-
-// Replies to the handshake and to PING. Everything else goes to `rest`.
-[[nodiscard]] inline responder after_handshake(responder rest) {
-    return [rest = std::move(rest)](const seen_command& command) -> fake_reply {
-        static const command_match greeting = named("HELLO|AUTH|SELECT|CLIENT|READONLY");
-        static const command_match ping = named("PING");
-        if (greeting(command)) return {"+OK\r\n"};
-        if (ping(command)) return {"+PONG\r\n"};
-        return rest(command);
-    };
-}
 
 }  // namespace tranca::testing

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <atomic>
 #include <exception>
 #include <filesystem>
 #include <memory>
@@ -83,10 +82,6 @@ fault frozen(redis_server& server) {
 fault unreachable(redis_server& server) {
     server.sigkill();
     return fault{[&server] { server.start_again(); }};
-}
-
-bool can_prolong_loading(redis_server& server) {
-    return !server.checked_command({"CONFIG", "GET", "loading-process-events-interval-bytes"}).items.empty();
 }
 
 fault loading(redis_server& server) {
@@ -187,25 +182,6 @@ fault paused(redis_server& server, std::chrono::milliseconds span, paused_comman
     return fault{[&server] { server.checked_command({"CLIENT", "UNPAUSE"}); }};
 }
 
-// The server checks for idle connections about once per second. One that is still open and active after two seconds
-// is in use, so this function does not wait for it.
-void close_idle_connections(redis_server& server) {
-    const fault limit = configured(server, "timeout", "1");
-    const stopwatch since_start;
-    const auto open = server.checked_command({"CLIENT", "LIST"}).text;
-    const auto own = std::to_string(server.checked_command({"CLIENT", "ID"}).integer);
-    const auto should_close = [&](const std::string& line) {
-        const bool exempt = field(line, "flags").find_first_of("bOPSM") != std::string::npos;
-        const bool was_open = open.find("id=" + field(line, "id") + " ") != std::string::npos;
-        const bool busy = since_start.elapsed() > 2100ms && field(line, "idle") == "0";
-        return was_open && !exempt && !busy && field(line, "id") != own;
-    };
-    const auto all_gone = [&] {
-        return std::ranges::none_of(server.checked_command({"CLIENT", "LIST"}).lines(), should_close);
-    };
-    wait_or_throw(10s, "the idle connections were not closed", all_gone);
-}
-
 std::int64_t kill_connections(redis_server& server, std::string_view name) {
     std::int64_t count = 0;
     for (const auto& line : server.checked_command({"CLIENT", "LIST"}).lines())
@@ -235,17 +211,5 @@ acl_user::acl_user(redis_server& server, std::string name, const std::vector<std
 }
 
 std::string acl_user::url() const { return server_->url_as(name_, password_); }
-
-acl_user user_with(redis_server& server, const std::vector<std::string>& rules) {
-    static std::atomic<int> count{0};
-    return acl_user{server, "test-user-" + std::to_string(++count), rules};
-}
-
-acl_user user_without(redis_server& server, const std::vector<std::string>& commands) {
-    std::vector<std::string> rules{"~*", "&*", "+@all"};
-    for (const auto& command : commands)
-        rules.push_back("-" + command);
-    return user_with(server, rules);
-}
 
 }  // namespace tranca::testing

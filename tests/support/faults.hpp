@@ -43,9 +43,6 @@ fault unreachable(redis_server& server);  // Kills the server. Ending the fault 
 fault loading(redis_server& server);      // Restarts the server with its data. Commands fail with -LOADING.
 fault busy_script(redis_server& server);  // Runs an endless script. Commands fail with -BUSY.
 
-// Returns whether loading() works on this server. Early releases of Redis 6.2 lack a setting that it needs.
-[[nodiscard]] bool can_prolong_loading(redis_server& server);
-
 // Replication faults.
 fault demoted(redis_server& server);      // Makes the server a replica. Writes fail with -READONLY.
 fault no_replicas(redis_server& server);  // Writes fail with -NOREPLICAS.
@@ -65,7 +62,6 @@ void flush_scripts(redis_server& server);  // The next EVALSHA fails with -NOSCR
 enum class paused_commands { writes, all };
 fault too_many_clients(redis_server& server);  // Lowers maxclients to the number of open connections.
 fault paused(redis_server& server, std::chrono::milliseconds span, paused_commands which = paused_commands::writes);
-void close_idle_connections(redis_server& server);  // Takes up to 3 s. Blocked clients and subscribers are exempt.
 // Kills the connections with this name, or by default all except those of a raw_client, and returns their number.
 std::int64_t kill_connections(redis_server& server, std::string_view name = {});
 
@@ -91,10 +87,5 @@ private:
     std::string password_;
     fault deletion_;
 };
-
-// Creates a user that may run everything except `commands`, such as {"client", "info"}.
-acl_user user_without(redis_server& server, const std::vector<std::string>& commands);
-// Creates a user that has only these ACL rules, such as {"~*", "+set", "+get"}.
-acl_user user_with(redis_server& server, const std::vector<std::string>& rules);
 
 }  // namespace tranca::testing

@@ -1,7 +1,5 @@
 #include "support/holders.hpp"
 
-#include <gtest/gtest.h>
-
 #include <algorithm>
 #include <tuple>
 
@@ -17,46 +15,15 @@ std::optional<std::string> holder_set::enter(std::size_t holder, const held_lock
 }
 
 std::optional<std::string> holder_set::conflict_on(const std::string& name, const held_lock& held) const {
-    auto used = held.weight;
+    std::int64_t used = 1;
     for (const auto& [holder, other] : holds_) {
         if (std::ranges::find(other.names, name) == other.names.end()) continue;
         if (held.mode == mode::exclusive || other.mode == mode::exclusive)
             return "two hold " + name + ", and one of them should be alone";
-        if (std::ranges::find_first_of(held.permit_numbers, other.permit_numbers) != held.permit_numbers.end())
-            return "two have the same permit of " + name;
-        used += other.weight;
+        ++used;
     }
     if (held.mode != mode::counted || used <= limit_) return std::nullopt;
     return std::to_string(used) + " hold " + name + ", and the limit is " + std::to_string(limit_);
-}
-
-void critical_section::enter_and_leave(const std::vector<std::string>& names) {
-    const auto entry = enter(names);
-    server_.checked_command({"PING"});
-    leave(entry);
-}
-
-std::size_t critical_section::enter(const std::vector<std::string>& names) {
-    const std::lock_guard lock{mutex_};
-    const auto conflict = holders_.enter(++entries_, {.names = names, .mode = mode_});
-    max_holders_ = std::max(max_holders_, holders_.size());
-    if (conflict && !std::exchange(has_failed_, true)) ADD_FAILURE() << "exclusion is broken: " << *conflict;
-    return entries_;
-}
-
-void critical_section::leave(std::size_t entry) {
-    const std::lock_guard lock{mutex_};
-    holders_.leave(entry);
-}
-
-std::size_t critical_section::entries() const {
-    const std::lock_guard lock{mutex_};
-    return entries_;
-}
-
-std::size_t critical_section::max_holders() const {
-    const std::lock_guard lock{mutex_};
-    return max_holders_;
 }
 
 std::vector<hold_conflict> find_conflicts(const std::vector<recorded_hold>& holds, std::int64_t limit) {

@@ -1,7 +1,7 @@
 // Uses MONITOR on a separate connection to record the commands that a server executes, in order.
 //
 //     monitor_reader monitor{server};
-//     EXPECT_EQ(monitor.take_names(), (command_args{"EVALSHA", "GET"}));
+//     EXPECT_EQ(monitor.take().at(0).name(), "EVAL");
 //
 // A call sees every command that was executed before it, so tests do not need to sleep. The output includes commands
 // that scripts call, but tests should not rely on seeing AUTH. This class is not thread-safe.
@@ -49,14 +49,6 @@ public:
             if (next.arguments == end) return seen;
             seen.push_back(std::move(next));
         }
-    }
-
-    /// Works like take(), but returns only the names and omits the commands that scripts called.
-    [[nodiscard]] std::vector<std::string> take_names() {
-        std::vector<std::string> all;
-        for (const auto& command : take())
-            if (!command.is_from_script) all.push_back(command.name());
-        return all;
     }
 
 private:

@@ -30,14 +30,4 @@ namespace tranca::testing {
     return pages * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
 }
 
-[[nodiscard]] inline std::size_t open_sockets() {
-    std::size_t count = 0;
-    for (const auto& entry : std::filesystem::directory_iterator{"/proc/self/fd"}) {
-        std::error_code closed_meanwhile;
-        const auto target = std::filesystem::read_symlink(entry.path(), closed_meanwhile).native();
-        if (target.rfind("socket:", 0) == 0) ++count;
-    }
-    return count;
-}
-
 }  // namespace tranca::testing

@@ -216,25 +216,6 @@ void raw_client::set(std::string_view key, std::string_view value, std::chrono::
 std::int64_t raw_client::del(std::string_view key) { return checked_command({"DEL", std::string{key}}).integer; }
 std::int64_t raw_client::exists(std::string_view key) { return checked_command({"EXISTS", std::string{key}}).integer; }
 std::int64_t raw_client::pttl(std::string_view key) { return checked_command({"PTTL", std::string{key}}).integer; }
-std::int64_t raw_client::expires_at(std::string_view key) {
-    const auto reply = command({"PEXPIRETIME", std::string{key}});
-    if (!reply.is_error()) return reply.integer;
-    // Redis 6.2 does not have PEXPIRETIME. Its clock advances during a script, and a tick between TIME and PTTL would
-    // look like a change of the expiry.
-    const std::string script = R"(
-        local function now()
-            local time = redis.call('TIME')
-            return time[1] * 1000 + math.floor(time[2] / 1000)
-        end
-        while true do
-            local before = now()
-            local left = redis.call('PTTL', KEYS[1])
-            if left < 0 then return left end
-            if now() == before then return before + left end
-        end)";
-    return checked_command({"EVAL", script, "1", std::string{key}}).integer;
-}
-std::int64_t raw_client::dbsize() { return checked_command({"DBSIZE"}).integer; }
 void raw_client::flush() { checked_command({"FLUSHALL"}); }
 std::int64_t raw_client::id() { return checked_command({"CLIENT", "ID"}).integer; }
 
@@ -256,9 +237,6 @@ std::int64_t raw_client::calls() {
         sum += calls_of(line);
     return sum;
 }
-
-std::int64_t raw_client::connections_received() { return std::stoll(info("total_connections_received")); }
-void raw_client::reset_stats() { checked_command({"CONFIG", "RESETSTAT"}); }
 
 std::ostream& operator<<(std::ostream& out, const redis_value& value) {
     switch (value.kind) {

@@ -99,16 +99,12 @@ public:
     std::int64_t del(std::string_view key);
     std::int64_t exists(std::string_view key);
     std::int64_t pttl(std::string_view key);                        // -1 if there is no TTL, -2 if there is no key.
-    std::int64_t expires_at(std::string_view key);                  // Unix time in ms, or -1 or -2 as for pttl().
     std::vector<std::string> keys(std::string_view pattern = "*");  // The result is sorted.
-    std::int64_t dbsize();
-    void flush();  // FLUSHALL
+    void flush();                                                   // FLUSHALL
 
     std::string info(std::string_view field);      // Returns a field of INFO ALL, or "" if it is absent.
     std::int64_t calls(std::string_view command);  // Takes a name from INFO COMMANDSTATS, such as "client|unblock".
     std::int64_t calls();                          // Counts the calls of all commands, including the test's own.
-    std::int64_t connections_received();
-    void reset_stats();
 
     std::int64_t id();  // CLIENT ID
 

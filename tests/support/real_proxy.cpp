@@ -11,7 +11,7 @@
 namespace tranca::testing {
 namespace {
 
-// Returns an empty string if the program is not installed. Debian puts both proxies in /usr/sbin, which is not in the
+// Returns an empty string if the program is not installed. Debian puts twemproxy in /usr/sbin, which is not in the
 // PATH of ordinary users.
 std::string path_of_program(const std::string& program) {
     const char* const path = std::getenv("PATH");
@@ -54,16 +54,6 @@ real_proxy real_proxy::twemproxy(const std::vector<address>& servers, hash_tags 
             settings << "   - " << servers[i].text() << ":1 shard" << i << '\n';
         const auto statistics_port = std::to_string(listener.port + 10'000);  // free_port() has checked this port too.
         return command_args{path_of_program("nutcracker"), "-c", file, "-a", "127.0.0.1", "-s", statistics_port};
-    }};
-}
-
-real_proxy real_proxy::haproxy(const address& server) {
-    return real_proxy{[&](const address& listener, const std::string& file) {
-        std::ofstream{file} << "global\n maxconn 200\n nbthread 1\n noreuseport\n"
-                            << "listen redis\n mode tcp\n bind " << listener.text() << "\n retries 0\n"
-                            << " timeout connect 5s\n timeout client 60s\n timeout server 60s\n"
-                            << " server master " << server.text() << '\n';
-        return command_args{path_of_program("haproxy"), "-db", "-f", file};
     }};
 }
 

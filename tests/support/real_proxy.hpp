@@ -1,4 +1,4 @@
-// Runs a private twemproxy or HAProxy on a loopback port, in front of the test's servers.
+// Runs a private twemproxy on a loopback port, in front of the test's servers.
 //
 //     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
 //     const auto proxy = real_proxy::twemproxy({first.tcp(), second.tcp()});
@@ -27,8 +27,6 @@ public:
     /// Starts a sharding proxy. A given key always maps to the same index in `servers`, regardless of the ports.
     [[nodiscard]] static real_proxy twemproxy(const std::vector<address>& servers,
                                               hash_tags tags = hash_tags::respected);
-    /// Starts a TCP proxy. While the server is down, the proxy still accepts connections and then closes them.
-    [[nodiscard]] static real_proxy haproxy(const address& server);
 
     [[nodiscard]] address tcp() const { return address_; }
     [[nodiscard]] std::string url() const { return address_.url(); }

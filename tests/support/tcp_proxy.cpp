@@ -19,12 +19,6 @@ void watch(std::vector<pollfd>& watched, const unique_fd& fd, bool to_read, bool
     if (events != 0) watched.push_back({.fd = fd.get(), .events = static_cast<short>(events), .revents = 0});
 }
 
-// A small receive buffer makes the writes of a throttled client back up in its own send buffer.
-void shrink_window(const unique_fd& fd, std::size_t size) {
-    const int window = static_cast<int>(size);
-    ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &window, sizeof window);
-}
-
 }  // namespace
 
 // One direction of one connection.
@@ -39,7 +33,6 @@ struct tcp_proxy::stream {
     std::deque<message> waiting;  // Messages leave in FIFO order, regardless of their delays.
     std::string outgoing;
     steady::time_point next_send{};
-    steady::time_point next_read{};
     bool opaque{false};  // The data is not RESP and is forwarded in the chunks in which it arrives.
     bool ended{false};   // The sender has closed the connection.
     bool broken{false};  // The sender has reset the connection.
@@ -181,14 +174,6 @@ void tcp_proxy::fragment_replies(std::size_t size, std::chrono::microseconds pau
     thread_.run([&] { faults_.fragments = {size, pause}; });
 }
 
-void tcp_proxy::throttle_requests(std::size_t size, std::chrono::microseconds pause) {
-    thread_.run([&] {
-        faults_.throttle = {size, pause};
-        for (const auto& connection : connections_)
-            shrink_window(connection.client, size);
-    });
-}
-
 void tcp_proxy::refuse_connections() {
     thread_.run([this] {
         accept_all();
@@ -235,25 +220,18 @@ steady::time_point tcp_proxy::prepare(std::vector<pollfd>& watched) {
     if (listener_) watch(watched, listener_, true, false);
     auto wake = never;
     for (auto& connection : connections_) {
-        // This comes first, so that a throttle whose pause ends right now is either waited for or watched.
         for (const auto flow : both_directions)
             wake = std::min(wake, due(connection, flow));
         const auto& [in, out] = std::tie(connection.to_server, connection.to_client);
-        watch(watched, connection.client, may_read(in, direction::to_server), out.full);
-        watch(watched, connection.server, may_read(out, direction::to_client), in.full);
+        watch(watched, connection.client, !in.ended, out.full);
+        watch(watched, connection.server, !out.ended, in.full);
     }
     return wake;
-}
-
-bool tcp_proxy::may_read(const stream& lane, direction flow) const {
-    if (lane.ended) return false;
-    return flow == direction::to_client || !faults_.throttle || lane.next_read <= steady::now();
 }
 
 steady::time_point tcp_proxy::due(link& connection, direction flow) const {
     const stream& lane = connection.lane(flow);
     auto wake = never;
-    if (!lane.ended && !may_read(lane, flow)) wake = lane.next_read;
     if (is_black_holed(connection, flow) || lane.full) return wake;
     if (!lane.outgoing.empty()) wake = std::min(wake, lane.next_send);
     if (!lane.waiting.empty() && lane.waiting.front().held == every_hold)
@@ -287,7 +265,6 @@ void tcp_proxy::accept_all() {
             unique_fd server = responder_ ? unique_fd{} : connect_to(upstream_);
             set_nonblocking(client);
             if (server) set_nonblocking(server);
-            if (faults_.throttle) shrink_window(client, faults_.throttle->size);
             connections_.push_back({connections_seen_, std::move(client), std::move(server)});
             connections_.back().reply(greeting_);
             pump(connections_.back(), direction::to_client);
@@ -299,13 +276,10 @@ void tcp_proxy::accept_all() {
 
 void tcp_proxy::receive(link& connection, direction flow) {
     stream& lane = connection.lane(flow);
-    if (!connection.client || !may_read(lane, flow)) return;
-    const bool slow = faults_.throttle && flow == direction::to_server;
+    if (!connection.client || lane.ended) return;
     std::array<char, 65'536> buffer;  // Not initialized, because under TSan that would dominate the cost of a read.
-    const auto size = slow ? std::min(faults_.throttle->size, buffer.size()) : buffer.size();
-    const ssize_t got = ::recv(connection.source(flow).get(), buffer.data(), size, 0);
+    const ssize_t got = ::recv(connection.source(flow).get(), buffer.data(), buffer.size(), 0);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (slow) lane.next_read = steady::now() + faults_.throttle->pause;
     if (got <= 0) {
         lane.ended = true;
         lane.broken = got < 0;

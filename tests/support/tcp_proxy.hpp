@@ -92,8 +92,6 @@ public:
 
     // Splits replies into chunks of `size` bytes, to force partial reads in the client.
     void fragment_replies(std::size_t size = 1, std::chrono::microseconds pause = std::chrono::microseconds{200});
-    // Reads up to `size` bytes from a client per `pause`, to force partial writes of large requests.
-    void throttle_requests(std::size_t size, std::chrono::microseconds pause = std::chrono::microseconds{200});
 
     void refuse_connections();  // Makes connect() fail with ECONNREFUSED.
     void accept_connections();
@@ -139,7 +137,6 @@ private:
         std::vector<std::function<bool(const link&, direction)>> black_holes;
         std::deque<byte_limit> limits;  // Only the first limit for each direction is active.
         std::optional<rate_limit> fragments;
-        std::optional<rate_limit> throttle;
         bool hides_closes{false};
     };
 
@@ -157,7 +154,6 @@ private:
     void release_held(hold_id which);
     [[nodiscard]] bool is_black_holed(const link& connection, direction flow) const;
     [[nodiscard]] steady::time_point due(link& connection, direction flow) const;
-    [[nodiscard]] bool may_read(const stream& lane, direction flow) const;
 
     address upstream_;
     responder responder_;

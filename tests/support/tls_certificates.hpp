@@ -64,9 +64,6 @@ private:
     temporary_directory home_;
 };
 
-// URL options for a client that uses the system's trust store, which can be slow to load on a busy machine.
-inline constexpr const char* system_ca_options = "?connect_timeout=20s";
-
 // Returns the certificates that all tests in a binary share, generating them on first use.
 [[nodiscard]] inline const tls_certificates& certificates() {
     static const tls_certificates instance;
