@@ -30,6 +30,12 @@ function(tranca_use_test_plugin target)
 endfunction()
 tranca_use_test_plugin(contract_test)
 
+# These tests replace functions of the C library, which the virtual clock and ThreadSanitizer also intercept.
+if(NOT TRANCA_SANITIZE STREQUAL "thread" AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT CMAKE_CROSSCOMPILING)
+  tranca_add_tests(libc_test libc/*_test.cpp REAL_TIME)
+  target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})
+endif()
+
 add_executable(static_lockable static_lockable.cpp)
 target_link_libraries(static_lockable PRIVATE tranca::tranca)
 tranca_warnings(static_lockable)

@@ -68,12 +68,11 @@ TEST_F(Connection, RestoresUserAndDatabaseWhenItReconnects) {
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
 }
 
-TEST_F(Connection, ExplainsAUrlThatNeedsTheManagedClient) {
+TEST_F(Connection, ExplainsAUrlThatNeedsAnAdapter) {
     for (const char* const url : {"rediss-cluster://:s3cret@a", "redis-sentinel://:s3cret@a,b/m",
-                                  "redis-cluster://:s3cret@a", "redis://:s3cret@a?check_every=1s"})
+                                  "redis-cluster://:s3cret@a", "redis://:s3cret@a,b"})
         EXPECT_THAT(error_of([&] { connection{url}; }).what(),
-                    AllOf(HasSubstr("tranca::managed::client"), Not(HasSubstr("s3cret"))));
-    EXPECT_TRUE(fails_with(errc::invalid_url, [] { connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
+                    AllOf(HasSubstr("an adapter for your own Redis client"), Not(HasSubstr("s3cret"))));
 }
 
 TEST_F(Connection, AcceptsTheSchemesOfValkey) {

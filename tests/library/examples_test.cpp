@@ -1,4 +1,4 @@
-// The examples of the core, each of which runs as a process against the test's server.
+// The examples, each of which runs as a process against the test's server.
 #include "library/library_fixture.hpp"
 
 namespace tranca::testing {

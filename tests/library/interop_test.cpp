@@ -1,4 +1,4 @@
-// Mixed use: the core and other clients of the same locks exclude each other.
+// Mixed use: tranca and other clients of the same locks exclude each other.
 #include "library/library_fixture.hpp"
 
 namespace tranca::testing {
@@ -7,7 +7,7 @@ namespace {
 using Interop = library_fixture;
 
 // The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
-TEST_F(Interop, CoreRespectsHoldersThatUseTheBooksCode) {
+TEST_F(Interop, RespectsHoldersThatUseTheBooksCode) {
     ASSERT_EQ(raw.checked_command({"SETNX", "lock:market:", "theirs"}), 1);
     EXPECT_TRUE((naive_lock{redis, "market:"}.try_acquire().empty()));
 

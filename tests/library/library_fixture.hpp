@@ -1,4 +1,4 @@
-// The fixture of the core's tests: an empty server, a direct connection, and one through a proxy that can fail.
+// The fixture of most tests: an empty server, a direct connection, and one through a proxy that can fail.
 // This header must be valid C++17.
 #pragma once
 
@@ -92,9 +92,9 @@ protected:
     }
 
     std::chrono::system_clock::time_point wall = std::chrono::system_clock::now();  // Only the test advances it.
-    tranca::connection redis{options_for(server.tcp())};
+    connection redis{options_for(server.tcp())};
     tcp_proxy proxy{server.tcp()};
-    tranca::connection proxied{options_for(proxy.where())};
+    connection proxied{options_for(proxy.where())};
 };
 
 }  // namespace tranca::testing

@@ -1,11 +1,11 @@
-// The ways of writing the names of a primitive. They are tested as C++17 and C++20, and for the managed locks too.
+// The ways of writing the names of a primitive. They are tested as C++17 and C++20.
 #pragma once
 
 #include "library/library_fixture.hpp"
 
-// Tells whether a `Primitive` can be created from `server`, the given spelling of its names, and the pack `Rest`.
-#define ACCEPTS_NAMES(...)                \
-    (is_invocable_with<Server&, Rest...>( \
+// Tells whether a `Primitive` can be created from a connection, the given spelling of its names, and the pack `Rest`.
+#define ACCEPTS_NAMES(...)                          \
+    (is_invocable_with<const connection&, Rest...>( \
         [](auto& on, auto... others) -> decltype(void(Primitive{on, __VA_ARGS__, others...})) {}))
 
 namespace tranca::testing {
@@ -19,16 +19,9 @@ inline constexpr std::uint64_t order_id = 4711;
 inline constexpr const char* first_name = "alice";
 inline constexpr const char* second_name = "bob";
 
-[[nodiscard]] inline std::string key_text(const std::string& key) { return key; }
-
-template <class Key>
-[[nodiscard]] std::string key_text(const Key& key) {
-    return std::string{key.bytes()};
-}
-
 /// Checks a primitive that has one name, which `rest` follows among the arguments of its constructor.
-template <class Primitive, class Server, class... Rest>
-void expect_only_one_name_to_compile(Server& server, Rest... rest) {
+template <class Primitive, class... Rest>
+void expect_only_one_name_to_compile(const connection& redis, Rest... rest) {
     EXPECT_TRUE(ACCEPTS_NAMES({"alice"}));
     EXPECT_FALSE(ACCEPTS_NAMES({"alice", "bob"}));
     EXPECT_FALSE(ACCEPTS_NAMES({{"alice", "bob"}}));
@@ -38,24 +31,24 @@ void expect_only_one_name_to_compile(Server& server, Rest... rest) {
 
     const std::string name = "alice";
     char buffer[] = "alice and bob";
-    const auto key_of = [](const Primitive& primitive) { return key_text(primitive.main_key()); };
-    const auto key = key_of(Primitive{server, "alice", rest...});
-    EXPECT_EQ(key_of(Primitive{server, {name}, rest...}), key);
-    EXPECT_EQ(key_of(Primitive{server, "alice"sv, rest...}), key);
-    EXPECT_EQ(key_of(Primitive{server, {name.data(), name.size()}, rest...}), key);
-    EXPECT_EQ(key_of(Primitive{server, {buffer, 5}, rest...}), key);
+    const auto key_of = [](const Primitive& primitive) { return primitive.main_key(); };
+    const auto key = key_of(Primitive{redis, "alice", rest...});
+    EXPECT_EQ(key_of(Primitive{redis, {name}, rest...}), key);
+    EXPECT_EQ(key_of(Primitive{redis, "alice"sv, rest...}), key);
+    EXPECT_EQ(key_of(Primitive{redis, {name.data(), name.size()}, rest...}), key);
+    EXPECT_EQ(key_of(Primitive{redis, {buffer, 5}, rest...}), key);
     struct string_class {
         operator std::string_view() const { return "alice"; }
         operator const char*() const { return "alice"; }
     };
-    EXPECT_EQ(key_of(Primitive{server, string_class{}, rest...}), key);
+    EXPECT_EQ(key_of(Primitive{redis, string_class{}, rest...}), key);
     const char* const unset = nullptr;
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return Primitive{server, unset, rest...}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return Primitive{redis, unset, rest...}; }));
 }
 
 /// Checks a primitive that has several names.
-template <class Primitive, class Server, class... Rest>
-void expect_all_listed_names_to_be_locked(Server& server, raw_client& raw) {
+template <class Primitive, class... Rest>
+void expect_all_listed_names_to_be_locked(const connection& redis, raw_client& raw) {
     EXPECT_FALSE(ACCEPTS_NAMES({order_id, "stock"}));
     EXPECT_FALSE(ACCEPTS_NAMES({"stock", order_id}));
     EXPECT_FALSE(ACCEPTS_NAMES({{first_name, order_id}}));
@@ -70,22 +63,23 @@ void expect_all_listed_names_to_be_locked(Server& server, raw_client& raw) {
     struct convertible {
         operator std::vector<std::string>() const { return {"alice", "bob"}; }
     };
-    expect_both(Primitive{server, {"alice", "bob"}});
-    expect_both(Primitive{server, {"alice"sv, names[1]}});
-    expect_both(Primitive{server, {std::filesystem::path{"alice"}, "bob"}});
-    expect_both(Primitive{server, names});
-    expect_both(Primitive{server, {names.begin(), names.end()}});
-    expect_both(Primitive{server, {names.data(), names.size()}});
-    expect_both(Primitive{server, std::set<std::string_view>{"alice", "bob"}});
-    expect_both(Primitive{server, convertible{}});
+    expect_both(Primitive{redis, {"alice", "bob"}});
+    expect_both(Primitive{redis, {"alice"sv, names[1]}});
+    expect_both(Primitive{redis, {std::filesystem::path{"alice"}, "bob"}});
+    expect_both(Primitive{redis, names});
+    expect_both(Primitive{redis, {names.begin(), names.end()}});
+    expect_both(Primitive{redis, {names.data(), names.size()}});
+    expect_both(Primitive{redis, std::set<std::string_view>{"alice", "bob"}});
+    expect_both(Primitive{redis, convertible{}});
     const auto in_two_pairs_of_braces = [&](auto& on) -> decltype(void(Primitive{on, {{"alice", "bob"}}})) {
         expect_both(Primitive{on, {{"alice", "bob"}}});
     };
-    if constexpr (std::is_invocable_v<decltype(in_two_pairs_of_braces), Server&>) in_two_pairs_of_braces(server);
-    EXPECT_EQ(key_text(Primitive{server, {"alice"}}.main_key()), "lock:alice");
+    if constexpr (std::is_invocable_v<decltype(in_two_pairs_of_braces), const connection&>)
+        in_two_pairs_of_braces(redis);
+    EXPECT_EQ((Primitive{redis, {"alice"}}.main_key()), "lock:alice");
 }
 
-inline void expect_each_primitive_to_lock_what_it_lists(const tranca::connection& redis, raw_client& raw) {
+inline void expect_each_primitive_to_lock_what_it_lists(const connection& redis, raw_client& raw) {
     expect_only_one_name_to_compile<naive_lock>(redis);
     expect_only_one_name_to_compile<timeout_lock>(redis);
     expect_only_one_name_to_compile<px_lock>(redis);

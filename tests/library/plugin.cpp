@@ -1,4 +1,4 @@
-// A plugin with its own copy of the core, to which the contract suite lends a connection.
+// A plugin with its own copy of the library, to which the contract suite lends a connection.
 #include <tranca/tranca.hpp>
 
 extern "C" [[gnu::visibility("default")]] void try_to_acquire(tranca::connection& redis, tranca::guard& held) {

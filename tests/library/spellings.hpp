@@ -16,9 +16,8 @@ static_assert(!std::is_convertible_v<std::chrono::seconds, argument>, "EXPIRE an
 static_assert(!std::is_convertible_v<std::float_round_style, argument> &&
               !std::is_convertible_v<std::nullptr_t, argument>);
 
-/// Calls transaction() on a core or managed guard with each spelling of a list.
-template <class Guard>
-void expect_each_list_spelling_to_work(Guard held) {
+/// Calls transaction() on a guard with each spelling of a list.
+inline void expect_each_list_spelling_to_work(guard held) {
     const std::string name = "n";
     const std::vector<std::string> strings{"INCR", "n"};
     const std::vector<std::string_view> views{"INCR", "n"};
@@ -41,9 +40,8 @@ void expect_each_list_spelling_to_work(Guard held) {
     EXPECT_EQ(held.commit({{"DECRBY", "n", std::size_t{70}}})[0].integer(), 2'000);
 }
 
-/// Calls command() and transaction() on a connection or a managed client with each spelling.
-template <class Connection>
-void expect_each_command_spelling_to_work(Connection& redis) {
+/// Calls command() and transaction() on a connection with each spelling.
+inline void expect_each_command_spelling_to_work(connection& redis) {
     const std::vector<std::string> strings{"INCR", "k"};
     arguments appended{"INCRBY"};
     appended.push_back("k"sv);
@@ -68,21 +66,7 @@ void expect_each_command_spelling_to_work(Connection& redis) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command("GET", unset); }));
 }
 
-/// Checks the errors of command() and transaction() on a connection or a managed client.
-template <class Connection>
-void expect_errors_to_name_the_command_but_no_value(Connection& redis) {
-    const auto names_only = [](const char* name) { return AllOf(HasSubstr(name), Not(HasSubstr("s3cret"))); };
-    redis.command("SET", "text", "x");
-    EXPECT_THAT(error_of([&] { return redis.command("LPUSH", "text", "s3cret"); }).what(), names_only("LPUSH"));
-    EXPECT_THAT(error_of([&] { return redis.transaction({{"LPUSH", "text", "s3cret"}}); }).what(), names_only("LPUSH"));
-    EXPECT_THAT(error_of([&] { return redis.command("ACL", "SETUSER", "app", "<s3cret"); }).what(), names_only("ACL"));
-    EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "SET requirepass s3cret"); }).what(),
-                names_only("CONFIG"));
-    EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));
-    EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
-}
-
-inline void expect_each_spelling_to_work(tranca::connection& redis) {
+inline void expect_each_spelling_to_work(connection& redis) {
     expect_each_command_spelling_to_work(redis);
     EXPECT_EQ(redis.pipeline({{"INCR", "k"}}).at(0).integer(), 21);
     expect_each_list_spelling_to_work(px_lock{redis, "thing"}.acquire());

@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-static_assert(__cplusplus == 201703L, "this suite shows that the core works as C++17");
+static_assert(__cplusplus == 201703L, "this suite shows that the library works as C++17");
 
 std::shared_ptr<context_pool> filled_pool(const address& server, milliseconds timeout) {
     return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, contract_pool_size);

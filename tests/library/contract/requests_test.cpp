@@ -82,7 +82,15 @@ TEST_P(Requests, CommitAListThatWasBuiltInALoop) {
 TEST_P(Requests, AcceptEachSpellingInCxx17) { expect_each_spelling_to_work(redis); }
 
 TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
-    expect_errors_to_name_the_command_but_no_value(redis);
+    const auto names_only = [](const char* name) { return AllOf(HasSubstr(name), Not(HasSubstr("s3cret"))); };
+    redis.command("SET", "text", "x");
+    EXPECT_THAT(error_of([&] { return redis.command("LPUSH", "text", "s3cret"); }).what(), names_only("LPUSH"));
+    EXPECT_THAT(error_of([&] { return redis.transaction({{"LPUSH", "text", "s3cret"}}); }).what(), names_only("LPUSH"));
+    EXPECT_THAT(error_of([&] { return redis.command("ACL", "SETUSER", "app", "<s3cret"); }).what(), names_only("ACL"));
+    EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "SET requirepass s3cret"); }).what(),
+                names_only("CONFIG"));
+    EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));
+    EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
     EXPECT_THAT(error_of([&] { return redis.command("LPOP", "text"); }).text(), ::testing::StartsWith("WRONGTYPE"));
     server.sigkill();
     EXPECT_THAT(error_of([&] { return redis.pipeline({{"GET", "a"}, {"INCR", "b"}}); }).what(), HasSubstr("GET, INCR"));

@@ -1,0 +1,88 @@
+// Tests that jumps of the wall clock affect neither leases nor timeouts, whereas the time for which the machine is
+// suspended counts against a lease.
+#include <sys/syscall.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "library/library_fixture.hpp"
+
+namespace {
+
+std::atomic<std::int64_t> seconds_ahead{0}, seconds_suspended{0};
+
+}  // namespace
+
+// Interposes the C library's function for this program and the libraries that it loads.
+extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
+    const auto result = ::syscall(SYS_clock_gettime, which, now);
+    if (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE) now->tv_sec += seconds_ahead.load();
+    if (which == CLOCK_BOOTTIME) now->tv_sec += seconds_suspended.load();
+    return static_cast<int>(result);
+}
+
+namespace tranca::testing {
+namespace {
+
+class WallClock : public library_fixture {
+protected:
+    ~WallClock() override { seconds_ahead = 0; }
+};
+
+TEST_F(WallClock, InterposedClockJumps) {
+    const auto before = std::chrono::system_clock::now();
+    seconds_ahead = 300;
+    EXPECT_GT(std::chrono::system_clock::now() - before, 299s);
+    seconds_ahead = -300;
+    EXPECT_LT(std::chrono::system_clock::now() - before, -299s);
+}
+
+// The lease must outlast its TTL after each jump, which shows that it is still renewed on time.
+TEST_F(WallClock, JumpDoesNotAffectALease) {
+    renewing_guard held{px_lock{redis, "thing", {2s}}.acquire()};
+    for (const int jump : {300, -300}) {
+        seconds_ahead += jump;
+        EXPECT_TRUE(throughout(2'100ms, [&] { return static_cast<bool>(held); })) << jump;
+    }
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST_F(WallClock, JumpDoesNotAffectATimeout) {
+    raw.set(lock_key, "another holder");
+    const px_lock lock{redis, "thing"};
+    for (const int jump : {300, -300}) {
+        const auto jumper = call_after(100ms, [jump] { seconds_ahead += jump; });
+        EXPECT_TRUE(takes_between(500ms, 30s, [&] { EXPECT_TRUE(lock.try_acquire_for(500ms).empty()); })) << jump;
+    }
+}
+
+// While the machine is suspended, CLOCK_BOOTTIME advances but the steady clock does not.
+using Suspension = library_fixture;
+
+TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
+    const auto brief = px_lock{redis, "brief", {60s}}.acquire();
+    const renewing_guard renewed{px_lock{redis, "renewed", {60s}}.acquire()};
+    const auto lasting = px_lock{redis, "lasting", {1h}}.acquire();
+    const auto end = lasting.safe_until();
+    seconds_suspended += 120;
+    EXPECT_FALSE(brief);
+    EXPECT_FALSE(renewed);
+    EXPECT_TRUE(lasting);
+    EXPECT_LT(lasting.safe_until(), end - 119s);
+    const auto later = px_lock{redis, "later"}.try_acquire();
+    EXPECT_TRUE(later);
+}
+
+TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
+    const px_lock lock{proxied, "thing", {1h}};
+    proxy.hold_reply("SET");
+    auto result = std::async(std::launch::async, [&] { return lock.try_acquire(); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    seconds_suspended += 1'800;
+    proxy.forward_held();
+    const auto held = result.get();
+    EXPECT_TRUE(held);
+    EXPECT_LT(held.safe_until(), clock::now() + 1'800s);
+}
+
+}  // namespace
+}  // namespace tranca::testing

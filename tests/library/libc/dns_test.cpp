@@ -1,0 +1,156 @@
+// Interposes getaddrinfo() to test DNS resolution that fails, changes its result or returns unreachable addresses.
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <netinet/in.h>
+
+#include "library/library_fixture.hpp"
+
+namespace {
+
+// Every host name resolves to these ports on 127.0.0.1, in this order.
+std::vector<std::uint16_t> ports;
+std::mutex ports_mutex;
+
+void resolve_names_to(std::vector<std::uint16_t> new_ports) {
+    const std::lock_guard lock{ports_mutex};
+    ports = std::move(new_ports);
+}
+
+struct entry {
+    addrinfo info{};
+    sockaddr_in address{};
+};
+
+addrinfo* make_entry(std::uint16_t port, addrinfo* next) {
+    auto* const result = new entry;
+    result->address.sin_family = AF_INET;
+    result->address.sin_port = htons(port);
+    result->address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    result->info.ai_family = AF_INET;
+    result->info.ai_socktype = SOCK_STREAM;
+    result->info.ai_addr = reinterpret_cast<sockaddr*>(&result->address);
+    result->info.ai_addrlen = sizeof result->address;
+    result->info.ai_next = next;
+    return &result->info;
+}
+
+}  // namespace
+
+extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo*, addrinfo** results) {
+    *results = nullptr;
+    if (std::string_view{host} == "127.0.0.1") {
+        *results = make_entry(static_cast<std::uint16_t>(std::stoi(service)), nullptr);
+        return 0;
+    }
+    const std::lock_guard lock{ports_mutex};
+    for (auto port = ports.rbegin(); port != ports.rend(); ++port)
+        *results = make_entry(*port, *results);
+    return *results == nullptr ? EAI_NONAME : 0;
+}
+
+extern "C" void freeaddrinfo(addrinfo* all) {
+    while (all != nullptr) {
+        auto* const next = all->ai_next;
+        delete reinterpret_cast<entry*>(all);
+        all = next;
+    }
+}
+
+namespace tranca::testing {
+namespace {
+
+using ConnectionAddresses = redis_fixture;
+
+TEST_F(ConnectionAddresses, AreTriedAfterOnesThatRefuseOrStaySilent) {
+    const full_listener unresponsive;
+    resolve_names_to({free_port(), unresponsive.where().port, server.port()});
+    connection redis{{.host = "third-works.example", .connect_timeout = 60s}};
+    EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
+}
+
+TEST_F(ConnectionAddresses, AreNotMixedInAPool) {
+    auto& other = empty_server(1);
+    resolve_names_to({server.port(), other.port()});
+    connection redis{"two-servers.example", 6379};
+    redis.connect();
+    resolve_names_to({other.port(), server.port()});
+    std::vector<joining_thread> threads;
+    for (int i = 0; i < 8; ++i)
+        threads.emplace_back([&] { static_cast<void>(redis.pipeline({{"BLPOP", "empty", "0.2"}, {"INCR", "a"}})); });
+    threads.clear();
+    kill_connections(server);  // An idle timeout is no reason to leave a server.
+    EXPECT_EQ(redis.command({"GET", "a"}).text(), "8");
+}
+
+TEST_F(ConnectionAddresses, AreNotLeftAfterATimeout) {
+    resolve_names_to({server.port(), empty_server(1).port()});
+    raw.set("lock:a", "another program");
+    connection redis{{.host = "two-servers.example", .command_timeout = 500ms}};
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return redis.command({"BLPOP", "jobs", 0}); }));
+    EXPECT_TRUE(px_lock(redis, "a").try_acquire().empty());
+}
+
+TEST_F(ConnectionAddresses, AreTriedFromTheFirstAgainAfterReadOnly) {
+    const fake_server replica{always_error("READONLY You can't write against a replica.")};
+    tcp_proxy master{server.tcp()};
+    resolve_names_to({master.where().port, replica.where().port});
+    connection redis{"master-first.example", 6379};
+    master.refuse_connections();
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return redis.command({"INCR", "a"}); }));
+    master.accept_connections();
+    EXPECT_EQ(redis.command({"INCR", "a"}).integer(), 1);
+}
+
+TEST_F(ConnectionAddresses, AreAllTriedWithinAShortTimeout) {
+    const full_listener unresponsive;
+    std::vector addresses(9, unresponsive.where().port);  // The usual 250 ms for each would exceed the timeout.
+    addresses.push_back(server.port());
+    resolve_names_to(addresses);
+    connection redis{"redis://short.example?connect_timeout=1s"};
+    EXPECT_TRUE(takes_between(0s, 2s, [&] { redis.connect(); }));
+}
+
+TEST_F(ConnectionAddresses, ShareOneTimeoutIfAllAreUnreachable) {
+    const full_listener unresponsive;
+    resolve_names_to({unresponsive.where().port, free_port(), unresponsive.where().port});
+    connection redis{"redis://dead.example?connect_timeout=1s"};
+    EXPECT_TRUE(
+        takes_between(1s, 2s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, [&] { redis.connect(); })); }));
+}
+
+TEST_F(ConnectionAddresses, ThatRejectTheLoginAreNotUsedAfterAStall) {
+    const redis_server locked{{.password = "s3cret"}};
+    resolve_names_to({server.port(), locked.port()});
+    connection redis{"redis://two-servers.example?command_timeout=500ms"};
+    redis.connect();
+
+    auto stall = frozen(server);
+    for (int round = 0; round < 3; ++round)
+        EXPECT_TRUE(error_of([&] { return px_lock(redis, "a").try_acquire(); }).temporary());
+    stall.end();
+    EXPECT_FALSE(px_lock(redis, "b").try_acquire().empty());
+}
+
+using HostName = redis_fixture;
+
+TEST_F(HostName, ThatIsUnknownFailsOnlyUntilItResolves) {
+    resolve_names_to({});
+    connection redis{"new.example", 6379};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "new.example", [&] { redis.connect(); }));
+    resolve_names_to({server.port()});
+    EXPECT_EQ(redis.command("PING").text(), "PONG");
+}
+
+TEST_F(HostName, IsResolvedAgainAfterItsServerWasDemoted) {
+    auto& promoted = empty_server(1);
+    resolve_names_to({server.port()});
+    const px_lock lock{connection{"master.example", 6379}, "thing"};
+    lock.acquire().release();
+    const auto replica = demoted(server);
+    resolve_names_to({promoted.port()});
+    const auto held = lock.try_acquire();
+    EXPECT_EQ(promoted.raw().exists(lock_key), 1);
+}
+
+}  // namespace
+}  // namespace tranca::testing

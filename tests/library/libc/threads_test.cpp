@@ -1,0 +1,62 @@
+// The threads that renew a lease: what they inherit, and what happens if they cannot be started.
+#include <dlfcn.h>
+#include <pthread.h>
+
+#include <tranca/detail/system/threads.hpp>
+
+#include "library/library_fixture.hpp"
+
+namespace {
+
+constexpr int plenty_of_threads = 1'000'000;
+thread_local int threads_left = plenty_of_threads;
+
+}  // namespace
+
+extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*start)(void*),
+                              void* argument) noexcept {
+    static const auto real = reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
+    if (threads_left == 0) return EAGAIN;
+    --threads_left;
+    return real(thread, attributes, start, argument);
+}
+
+namespace tranca::testing {
+namespace {
+
+using RenewalThread = library_fixture;
+
+TEST_F(RenewalThread, ThatCannotStartLeavesNoLockBehind) {
+    const renewal_options needing_two_threads{.on_lost = [](const error&) {}};
+    for (const int available : {0, 1}) {
+        threads_left = available;
+        EXPECT_TRUE(fails_with(errc::no_resources, lock_key,
+                               [&] { return renewing_guard(px_lock(redis, "thing").acquire(), needing_two_threads); }));
+        threads_left = plenty_of_threads;
+        EXPECT_THAT(raw.keys(), IsEmpty());
+    }
+}
+
+TEST_F(RenewalThread, BlocksSignalsExceptThoseOfACrash) {
+    sigset_t blocked{};
+    os::start_thread_without_signals([&] { ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked); }).join();
+    for (const int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS})
+        EXPECT_EQ(::sigismember(&blocked, number), 0) << number;
+    EXPECT_EQ(::sigismember(&blocked, SIGTERM), 1);
+}
+
+TEST_F(RenewalThread, IsNotPinnedToTheCpuOfItsCreator) {
+    cpu_set_t main_thread_cpus;
+    ASSERT_EQ(::sched_getaffinity(::getpid(), sizeof main_thread_cpus, &main_thread_cpus), 0);
+    if (CPU_COUNT(&main_thread_cpus) == 1) GTEST_SKIP() << "there is only one CPU";
+    run_on_threads(1, [&] {
+        cpu_set_t cpus{};
+        CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &cpus);
+        ASSERT_EQ(::sched_setaffinity(0, sizeof cpus, &cpus), 0);
+        os::start_thread_without_signals([&] { ::sched_getaffinity(0, sizeof cpus, &cpus); }).join();
+        EXPECT_TRUE(CPU_EQUAL(&cpus, &main_thread_cpus));
+    });
+}
+
+}  // namespace
+}  // namespace tranca::testing
