@@ -32,7 +32,7 @@ add_library(
 target_include_directories(tranca_bench_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(tranca_bench_support PUBLIC cxx_std_20)
 target_link_libraries(tranca_bench_support PUBLIC tranca::tranca tranca_launcher fmt::fmt benchmark::benchmark)
-tranca_system_flags(tranca_bench_support)
+target_compile_options(tranca_bench_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for std::jthread in libc++
 tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
 

@@ -25,8 +25,3 @@ set(TRANCA_SYSTEM_LIBRARIES "")
 if(WIN32)
   set(TRANCA_SYSTEM_LIBRARIES bcrypt ws2_32)
 endif()
-
-function(tranca_system_flags target)
-  target_compile_options(${target} PUBLIC "$<$<COMPILE_LANGUAGE:CXX>:${TRANCA_SYSTEM_CFLAGS}>")
-  target_link_libraries(${target} PRIVATE ${TRANCA_SYSTEM_LIBRARIES})
-endfunction()
