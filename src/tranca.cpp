@@ -5,20 +5,21 @@
 #error "Define TRANCA_COMPILED_LIB in the whole program, or leave this file out to use tranca as a header-only library."
 #endif
 
-#include <tranca/detail/leases/acquirable.ipp>
+#include <tranca/detail/impl/acquirable.ipp>
+#include <tranca/detail/impl/arguments.ipp>
+#include <tranca/detail/impl/connection.ipp>
+#include <tranca/detail/impl/error.ipp>
+#include <tranca/detail/impl/guard.ipp>
+#include <tranca/detail/impl/options.ipp>
+#include <tranca/detail/impl/reply.ipp>
 #include <tranca/detail/leases/claim_and_read.ipp>
 #include <tranca/detail/leases/claim_requests.ipp>
-#include <tranca/detail/leases/guard.ipp>
 #include <tranca/detail/leases/guard_renewer.ipp>
 #include <tranca/detail/leases/holder_store.ipp>
 #include <tranca/detail/leases/lock_store.ipp>
 #include <tranca/detail/leases/lockable_state.ipp>
 #include <tranca/detail/leases/reporters.ipp>
-#include <tranca/detail/protocol/arguments.ipp>
 #include <tranca/detail/protocol/commands.ipp>
-#include <tranca/detail/protocol/options.ipp>
-#include <tranca/detail/protocol/reply.ipp>
-#include <tranca/detail/recovery/connection.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
 #include <tranca/detail/recovery/recovery_policy.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>
@@ -27,6 +28,5 @@
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/system/process_identity.ipp>
 #include <tranca/detail/util/durations.ipp>
-#include <tranca/detail/util/error.ipp>
 #include <tranca/detail/waiting/local_queues.ipp>
 #include <tranca/detail/waiting/wait_policy.ipp>

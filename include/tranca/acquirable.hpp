@@ -270,5 +270,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/acquirable.ipp>
+#include <tranca/detail/impl/acquirable.ipp>
 #endif

@@ -107,5 +107,5 @@ public:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/protocol/arguments.ipp>
+#include <tranca/detail/impl/arguments.ipp>
 #endif

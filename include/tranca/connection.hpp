@@ -172,5 +172,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/recovery/connection.ipp>
+#include <tranca/detail/impl/connection.ipp>
 #endif

@@ -105,5 +105,5 @@ namespace detail {
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/util/error.ipp>
+#include <tranca/detail/impl/error.ipp>
 #endif

@@ -228,5 +228,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/guard.ipp>
+#include <tranca/detail/impl/guard.ipp>
 #endif

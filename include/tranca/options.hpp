@@ -101,5 +101,5 @@ struct atomic_semaphore_options {
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/protocol/options.ipp>
+#include <tranca/detail/impl/options.ipp>
 #endif

@@ -127,5 +127,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/protocol/reply.ipp>
+#include <tranca/detail/impl/reply.ipp>
 #endif
