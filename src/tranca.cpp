@@ -19,6 +19,8 @@
 #include <tranca/detail/leases/lock_store.ipp>
 #include <tranca/detail/leases/lockable_state.ipp>
 #include <tranca/detail/leases/reporters.ipp>
+#include <tranca/detail/leases/server_primitive.ipp>
+#include <tranca/detail/leases/server_store.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
 #include <tranca/detail/recovery/recovery_policy.ipp>

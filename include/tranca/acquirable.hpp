@@ -11,19 +11,20 @@
 #include <utility>
 
 #include <tranca/connection.hpp>
-#include <tranca/detail/leases/claim_requests.hpp>
 #include <tranca/detail/util/lock_name.hpp>
-#include <tranca/detail/waiting/local_queues.hpp>
+#include <tranca/detail/waiting/wait_limit.hpp>
+#include <tranca/detail/waiting/wait_policy.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
+class lock_wait;
 class lockable_state;
 }
 
-/// The base class of all locks and semaphores. Each of them implements its algorithm in try_claim(), and this class
-/// adds waiting, error handling and the guard.
+/// The base class of all locks and semaphores. Each of them implements a single attempt, and this class adds waiting
+/// and events.
 ///
 /// The threads of one connection that wait for the same lock form a FIFO queue. Only the first of them polls, or up to
 /// eight for a semaphore, and more rarely as time goes on. The first attempt of a wait and the one at its deadline may
@@ -41,7 +42,11 @@ class lockable_state;
 /// does not occupy the connection between its attempts. It must outlive the calls on it.
 class acquirable {
 public:
-    /// The result of holder(), which says who has a lock and for how much longer.
+    /// Says who has a lock and for how much longer. The holder() of a lock returns this in one round trip, or
+    /// std::nullopt if the lock is free. It throws if Redis is unavailable or rejects a command, such as PTTL.
+    ///
+    /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated.
+    /// Passing the token to release() frees a stuck lock, but does not stop its holder.
     struct holder_info {
         std::string owner_token;                ///< The value of the key, which ends in a host name and process ID.
         std::optional<milliseconds> remaining;  ///< The rest of the TTL, or std::nullopt if the key has none.
@@ -60,7 +65,7 @@ public:
     guard acquire(const Stop& stop = {}) const {
         guard held = try_acquire_until((clock::time_point::max)(), stop);
         if (!held.empty()) return held;
-        const auto outcome = store_->unconfirmed().empty() ? effect::none : effect::in_doubt;
+        const auto outcome = store_->has_unconfirmed_releases() ? effect::in_doubt : effect::none;
         throw store_->cannot("acquire", {errc::stopped, "the wait was canceled", outcome});
     }
 
@@ -93,7 +98,7 @@ public:
     /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Clock, class Duration, class Stop = detail::never_stop>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline, const Stop& stop = {}) const {
-        return with_events([&] { return wait_until(deadline, stop); });
+        return with_events([&] { return wait_until({deadline, stop}); });
     }
 
     /// Releases a lock that any thread or process has detached from its guard. Takes one round trip.
@@ -103,11 +108,11 @@ public:
     ///     release_result::unknown, the connection does not repeat the release later, so call this again.
     release_result release(std::string token) const noexcept {
         if (token.empty()) return release_result::not_held;
-        guard held{store_, std::move(token), (std::chrono::nanoseconds::max)()};
-        held.lease_.may_release_later = false;  // After a failure, someone may go on using the token.
-        const auto result = held.release();
-        held.abandon();
-        return result;
+        try {
+            return store_->release(token).in_time();
+        } catch (...) {
+            return release_result::unknown;  // It is not repeated later, because someone may go on using the token.
+        }
     }
 
     /// Sets the lease of a detached lock to the TTL of this object, counted from before the call. Takes one round trip.
@@ -117,7 +122,7 @@ public:
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     [[nodiscard]] bool extend(const std::string& token) const {
         if (token.empty()) return false;
-        const auto lease_end = store_->extend_lease(token);
+        const auto lease_end = store_->extend(token, std::nullopt);
         return detail::os::time_with_suspensions() < lease_end;
     }
 
@@ -128,63 +133,21 @@ public:
     void lock() const = delete;  // Wrap the lock in a lockable.
 
 protected:
-    /// Asks Redis who holds the lock, in one round trip. This is public in the locks that have one key.
-    ///
-    /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated.
-    /// Passing the token to release() frees a stuck lock, but does not stop its holder.
-    ///
-    /// @return the holder, or std::nullopt if the lock is free.
-    /// @throws error if Redis is unavailable or rejects a command, such as PTTL for an ACL user without that
-    ///     permission.
-    [[nodiscard]] std::optional<holder_info> holder() const;
-
     /// @cond INTERNAL
     acquirable(std::shared_ptr<const detail::holder_store> holders, detail::poll_schedule polling) noexcept
         : store_(std::move(holders)), polling_(polling) {}
     acquirable(const acquirable&) = default;
     acquirable& operator=(const acquirable&) = default;
 
-    [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
+    /// Returns the store that was passed to the constructor, which must be a `Store`.
+    template <class Store>
+    [[nodiscard]] const Store& store_as() const noexcept {
+        return static_cast<const Store&>(*store_);
+    }
 
-    /// Makes one attempt, and returns an empty guard if the lock is busy.
-    guard attempt() const {
-        check_permissions();
-        const auto kind = store_->has_ttl() ? detail::operation::repeatable : detail::operation::claim_without_ttl;
-        auto recovery = store_->begin(kind);
-        bool has_second_chance = true;
-        for (;;) {
-            // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease
-            // counts from before the request, so that it ends before the TTL.
-            const auto owner = store_->new_owner_token();
-            const auto lease_end = store_->new_lease_end();
-            const auto earlier_releases = store_->unconfirmed().finished_count();
-
-            detail::claim_requests requests{*store_, owner};
-            guard held;
-            try {
-                const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(requests, owner);
-                if (is_granted) held = guard{store_, owner, lease_end, std::move(requests.replies), requests.fence};
-            } catch (const error& failure) {
-                const bool may_be_granted = failure.in_doubt() || requests.has_begun();
-                if (may_be_granted) store_->release_later(owner);
-                const bool may_retry =
-                    recovery.on_failure(may_be_granted ? detail::with_effect(failure, effect::in_doubt) : failure);
-                if (may_retry) continue;
-                // After a timeout, the claim may still arrive later than its cleanup.
-                const bool is_cleaned_up = store_->unconfirmed().empty() && failure.reason() != errc::timeout;
-                throw detail::with_effect(failure, is_cleaned_up ? effect::none : recovery.outcome());
-            }
-            recovery.on_success();  // Repeats the unconfirmed releases.
-
-            // One of those releases may have freed the lock, or connecting may have used up the lease.
-            const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
-            if (has_second_chance && (may_be_free_now || is_expired(held))) {
-                has_second_chance = false;
-                continue;  // The destructor of `held` releases an expired lock.
-            }
-            require_unexpired(held);
-            return held;
-        }
+    guard make_guard(std::string owner, std::chrono::nanoseconds lease_end, std::optional<std::uint64_t> fence,
+                     std::optional<reply> replies = {}) const noexcept {
+        return {store_, std::move(owner), lease_end, std::move(replies), fence};
     }
 
     static guard try_acquire_without_events(const acquirable& primitive);
@@ -199,41 +162,12 @@ private:
     friend class detail::lockable_state;
 
     /// Does the work of try_acquire_until(), without its events.
-    template <class Deadline, class Stop>
-    guard wait_until(Deadline deadline, const Stop& stop) const {
-        detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
-        detail::local_waiter waiter{store_->waiters(),
-                                    {store_->keys, max_holders(), polling_, store_->redis.max_requests()}};
-        const bool is_known_to_be_busy = waiter.join_if_busy();
-        if (is_known_to_be_busy) {
-            waiting.on_busy();
-            waiter.pause_for(polling_.pause_after({}), deadline, stop);
-        }
-        while (!stop.stop_requested()) {
-            try {
-                guard held = run_attempt(false);
-                if (!held.empty()) {
-                    waiter.on_acquired();
-                    return held;
-                }
-                waiter.on_busy();
-                waiting.on_busy();
-            } catch (const error& failure) {
-                waiter.on_failure();
-                waiting.on_failure(store_->cannot("acquire", failure));
-            }
-            if (stop.stop_requested()) break;
-            const auto pause = waiting.next_pause(waiter.time_polling(), detail::time_left_until(deadline));
-            if (!pause) break;
-            waiter.pause_for(*pause, deadline, stop);
-        }
-        return {};
-    }
+    guard wait_until(const detail::wait_limit& limit) const;
 
     /// Calls `acquire`, and reports its events. Those of the hold are then up to the guard.
     template <class Acquire>
     guard with_events(const Acquire& acquire) const {
-        if (!store_->event_handler()) return acquire();
+        if (!store_->client().on_event) return acquire();
         detail::acquire_reporter reporter{*store_};
         try {
             guard held = acquire();
@@ -246,21 +180,10 @@ private:
         }
     }
 
-    /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
-    virtual bool try_claim(detail::claim_requests& redis, const std::string& owner) const = 0;
-
-    /// Returns whether `owner` holds the lock after all, although try_claim() has found it busy.
-    virtual bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& owner) const {
-        return store_->extend(owner) == detail::ownership::ours;
-    }
-
-    /// Lets guarded_semaphore take its helper lock around an attempt. `may_wait` allows it to wait briefly for that.
-    virtual guard run_attempt(bool /*may_wait*/) const { return attempt(); }
+    /// Makes one attempt, and returns an empty guard if the lock is busy. `wait` is null in try_acquire().
+    virtual guard attempt(detail::lock_wait* wait) const = 0;
 
     virtual std::int64_t max_holders() const noexcept { return 1; }
-
-    void check_permissions() const;
-    bool was_granted_before_resend(detail::claim_requests& redis, const std::string& owner) const;
 
     std::shared_ptr<const detail::holder_store> store_;
     detail::poll_schedule polling_;

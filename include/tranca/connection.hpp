@@ -24,16 +24,27 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-class holder_store;
+class server_store;
+
+/// What the locks and guards of one client share, however that reaches Redis.
+struct client_state {
+    bool is_thread_safe = true;  ///< This and the next two are explained in session.
+    bool can_reconnect = true;
+    int max_requests = 16;
+    process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
+    std::function<void(const event&)> on_event;
+};
 
 /// What the copies of a connection share with each other, and with their locks and guards.
-struct connection_state {
-    explicit connection_state(std::shared_ptr<session> way_to_redis) : redis(std::move(way_to_redis)) {}
+struct connection_state : client_state {
+    explicit connection_state(std::shared_ptr<session> way_to_redis) : redis(std::move(way_to_redis)) {
+        is_thread_safe = redis->is_thread_safe();
+        can_reconnect = redis->can_reconnect();
+        max_requests = redis->max_requests();
+    }
 
     const std::shared_ptr<session> redis;
     recovery_state failures;
-    process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
-    std::function<void(const event&)> on_event;
 };
 
 }  // namespace detail
@@ -158,7 +169,7 @@ public:
     [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) const;
 
 private:
-    friend class detail::holder_store;
+    friend class detail::server_store;
 
     template <class Request>
     std::invoke_result_t<Request> run(const Request& request) const {

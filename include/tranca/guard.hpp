@@ -20,7 +20,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 class guard_renewer;
-class guarded_transaction;
 }  // namespace detail
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
@@ -71,7 +70,7 @@ public:
 
     /// Returns true if there is nothing left to release.
     [[nodiscard]] bool is_released() const noexcept {
-        return empty() || lease_.is_released || lease_.process != detail::os::cached_process_id();
+        return empty() || lease_.state == lease_state::released || lease_.process != detail::os::cached_process_id();
     }
 
     /// Returns the string that identifies this holder in Redis, which consists of random digits, the host name and the
@@ -109,7 +108,7 @@ public:
     /// @return true on success, or false if the lock has been lost. The guard is then false too.
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     bool extend() {
-        if (*this) lease_.end = store_->extend_lease(lease_.owner);
+        if (*this) lease_.end = store_->extend(lease_.owner, lease_.end);
         if (*this) return true;
         report_loss("the lease had ended before it was extended");
         return false;
@@ -160,7 +159,7 @@ public:
     void abandon() noexcept {
         if (is_released()) return;
         const auto result = *this ? release_result::released : release_result::expired;
-        lease_.is_released = true;
+        lease_.state = lease_state::released;
         lease_.events.on_release(*store_, result);
     }
 
@@ -186,35 +185,38 @@ private:
     friend class acquirable;
     friend class detail::guard_renewer;
 
+    // A release that fails leads from `held` to one of the unconfirmed states. A release that is answered, a commit and
+    // abandon() lead to `released`.
+    enum class lease_state {
+        held,                 // The lease may have ended nevertheless.
+        unconfirmed_in_time,  // The lease was still valid at the first call of release().
+        unconfirmed_too_late,
+        released,
+    };
+
     struct lease {
         std::string owner;
         std::chrono::nanoseconds end;  // In terms of time_with_suspensions().
         int process;
-        bool is_released;
-        bool was_given_up_in_time;  // The lease was still valid at the first call of release().
-        bool is_release_in_doubt;   // An earlier release may have run.
-        bool may_release_later;     // A failed release is still to be handed to the connection.
+        lease_state state;
         std::optional<reply> replies;
         std::optional<std::uint64_t> fence;
         detail::hold_reporter events;
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end,
-          std::optional<reply> replies = {}, std::optional<std::uint64_t> fence = {}) noexcept
+          std::optional<reply> replies, std::optional<std::uint64_t> fence) noexcept
         : store_(std::move(store)) {
         lease_.owner = std::move(owner);
         lease_.end = end;
         lease_.process = detail::os::cached_process_id();
-        lease_.may_release_later = true;
         lease_.replies = std::move(replies);
         lease_.fence = fence;
     }
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);
-    reply send_transaction(const detail::guarded_transaction& script);
-    release_result run_release();
-    detail::ownership send_release();
-    release_result postpone_release(std::string_view reason) noexcept;
+    reply send_transaction(const detail::holder_store::prepared_transaction& send);
+    release_result postpone_release(bool is_in_time, std::string_view reason) noexcept;
 
     void report_loss(std::string_view reason) noexcept {
         if (!is_released()) lease_.events.on_loss(*store_, reason);

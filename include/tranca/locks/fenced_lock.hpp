@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/helper_key.hpp>
 
@@ -37,7 +37,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: Martin Kleppmann, "How to do distributed locking" (2016).
-class fenced_lock final : public acquirable {
+class fenced_lock final : public detail::server_primitive {
 public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
@@ -47,12 +47,12 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     fenced_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
-          fences_key_(detail::helper_key(main_key(), "fences")),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+        : server_primitive(std::make_shared<detail::lock_store>(server, name, options),
+                           {options.poll, options.max_poll}),
+          fences_key_(detail::helper_key(main_key(), "fences")) {}
 
-    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
-    using acquirable::holder;
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder_info.
+    using server_primitive::holder;
 
 private:
     // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The
@@ -72,7 +72,7 @@ if redis.call('PTTL', fences) < 30000 then redis.call('PEXPIRE', fences, '30000'
 redis.call('SET', lock, owner, 'NX', 'PX', ttl)
 return id
 )lua";
-        const auto id = redis.command({"EVAL", set_with_fence, "2", main_key(), fences_key_, owner, ttl_ms_});
+        const auto id = redis.command({"EVAL", set_with_fence, "2", main_key(), fences_key_, owner, store().ttl_ms});
         if (id.is_nil()) return false;
         redis.fence = detail::fence_of(id.text());
         return true;
@@ -84,7 +84,6 @@ return id
     }
 
     std::string fences_key_;
-    std::string ttl_ms_;
 };
 
 }  // namespace TRANCA_ABI

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/multi_lock_store.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -31,7 +31,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.4, warns of the deadlock.
-class multi_lock final : public acquirable {
+class multi_lock final : public detail::server_primitive {
 public:
     /// Creates a handle to a set of locks, without contacting Redis. main_key() is the first of their keys in sorted
     /// order.
@@ -42,8 +42,8 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option, or too few or too many names.
     multi_lock(const connection& server, const detail::lock_names& names, const lock_options& options = {})
-        : acquirable(std::make_shared<detail::multi_lock_store>(server, detail::distinct_names(names), options),
-                     {options.poll, options.max_poll}) {}
+        : server_primitive(std::make_shared<detail::multi_lock_store>(server, detail::distinct_names(names), options),
+                           {options.poll, options.max_poll}) {}
 
 private:
     // A request that was sent twice succeeds if it finds its own keys.
@@ -57,8 +57,7 @@ end
 for _, key in ipairs(KEYS) do redis.call('SET', key, owner, 'NX', 'PX', ttl) end
 return 1
 )lua";
-        const auto& keys = static_cast<const detail::multi_lock_store&>(store());
-        const auto request = keys.eval(set_all_or_none, owner);
+        const auto request = store_as<detail::multi_lock_store>().eval(set_all_or_none, owner);
         return redis.command(detail::words_of(request)).succeeded();
     }
 };

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -20,7 +20,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.3, listing 6.8.
-class naive_lock final : public acquirable {
+class naive_lock final : public detail::server_primitive {
 public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
@@ -29,10 +29,11 @@ public:
     /// @param options The key prefix and the polling interval.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     naive_lock(const connection& server, detail::lock_name name, const naive_lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
+        : server_primitive(std::make_shared<detail::lock_store>(server, name, options),
+                           {options.poll, options.max_poll}) {}
 
-    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
-    using acquirable::holder;
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder_info.
+    using server_primitive::holder;
 
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {

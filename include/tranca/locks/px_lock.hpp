@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/claim_and_read.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -28,7 +28,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: the Redis documentation of SET, section "Patterns".
-class px_lock final : public acquirable {
+class px_lock final : public detail::server_primitive {
 public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
@@ -37,8 +37,8 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     px_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+        : server_primitive(std::make_shared<detail::lock_store>(server, name, options),
+                           {options.poll, options.max_poll}) {}
 
     /// Returns a handle to the same lock whose acquire also runs `reads`, so that an update takes two round trips.
     ///
@@ -67,16 +67,16 @@ public:
         return result;
     }
 
-    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
-    using acquirable::holder;
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder_info.
+    using server_primitive::holder;
 
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
-        if (!reads_.empty()) return detail::claim_and_read(redis, main_key(), owner, ttl_ms_, detail::words_of(reads_));
-        return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
+        if (!reads_.empty())
+            return detail::claim_and_read(redis, main_key(), owner, store().ttl_ms, detail::words_of(reads_));
+        return redis.command({"SET", main_key(), owner, "NX", "PX", store().ttl_ms}).succeeded();
     }
 
-    std::string ttl_ms_;
     command_list reads_;
 };
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -20,7 +20,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.5, listing 6.11 and its errata.
-class timeout_lock final : public acquirable {
+class timeout_lock final : public detail::server_primitive {
 public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
@@ -29,24 +29,23 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     timeout_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+        : server_primitive(std::make_shared<detail::lock_store>(server, name, options),
+                           {options.poll, options.max_poll}) {}
 
-    /// Returns who holds the lock, for diagnosis. See acquirable::holder().
-    using acquirable::holder;
+    /// Returns who holds the lock, for diagnosis. See acquirable::holder_info.
+    using server_primitive::holder;
 
 private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         if (redis.command({"SETNX", main_key(), owner}).succeeded())
-            return redis.command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
+            return redis.command({"PEXPIRE", main_key(), store().ttl_ms}).succeeded();
 
         // The holder may have crashed before it could set the TTL.
         constexpr int no_ttl = -1;
-        if (redis.command({"TTL", main_key()}).integer() == no_ttl) redis.command({"PEXPIRE", main_key(), ttl_ms_});
+        if (redis.command({"TTL", main_key()}).integer() == no_ttl)
+            redis.command({"PEXPIRE", main_key(), store().ttl_ms});
         return false;
     }
-
-    std::string ttl_ms_;
 };
 
 }  // namespace TRANCA_ABI

@@ -41,8 +41,7 @@ public:
     atomic_semaphore(const connection& server, detail::lock_name name, std::int64_t limit,
                      const atomic_semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::atomic_permit_store>(server, name, limit, options), limit,
-                             {options.poll, options.max_poll}),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+                             {options.poll, options.max_poll}) {}
 
 private:
     // Each permit is scored by its expiry. ZADD is the first write, so that a server that is out of memory rejects it.
@@ -58,8 +57,12 @@ local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
 redis.call('PEXPIREAT', KEYS[1], last_expiry)
 return 1
 )lua";
-        return redis.command({"EVAL", add_permit, "1", main_key(), owner, std::to_string(limit()), ttl_ms_})
+        return redis.command({"EVAL", add_permit, "1", main_key(), owner, std::to_string(limit()), store().ttl_ms})
             .succeeded();
+    }
+
+    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& owner) const override {
+        return store().send_extension(owner);
     }
 
     std::int64_t count_holders() const override {
@@ -70,8 +73,6 @@ return redis.call('ZCOUNT', KEYS[1], now + 1, '+inf')
 )lua";
         return store().redis.command({"EVAL", count_permits, "1", main_key()}).integer();
     }
-
-    std::string ttl_ms_;
 };
 
 }  // namespace TRANCA_ABI

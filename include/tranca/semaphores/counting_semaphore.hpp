@@ -5,9 +5,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 
-#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/server_primitive.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -15,7 +16,7 @@ inline namespace TRANCA_ABI {
 /// The base class of the four semaphores, which admit a limited number of holders at a time.
 ///
 /// Threads may share an object of this class.
-class counting_semaphore : public acquirable {
+class counting_semaphore : public detail::server_primitive {
 public:
     /// Returns the number of permits that was passed to the constructor.
     [[nodiscard]] std::int64_t limit() const noexcept { return limit_; }
@@ -34,9 +35,9 @@ public:
 
 protected:
     /// @cond INTERNAL
-    counting_semaphore(std::shared_ptr<const detail::holder_store> permits, std::int64_t count,
+    counting_semaphore(std::shared_ptr<const detail::server_store> permits, std::int64_t count,
                        detail::poll_schedule polling)
-        : acquirable(std::move(permits), polling), limit_(count) {
+        : server_primitive(std::move(permits), polling), limit_(count) {
         if (count <= 0)
             throw error(errc::invalid_argument, "limit (" + std::to_string(count) + ") must be greater than 0");
     }
@@ -50,6 +51,9 @@ protected:
 
 private:
     std::int64_t max_holders() const noexcept override { return limit_; }
+
+    // The book's semaphores rank an owner token after adding it, so a resent request has the result of the first.
+    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
 
     /// Counts the permits that have not expired.
     virtual std::int64_t count_holders() const = 0;

@@ -67,8 +67,9 @@ private:
         return {server, name, options};
     }
 
-    // Releasing the helper lock may use up the permit's lease, which gets a second chance as in attempt().
-    guard run_attempt(bool may_wait) const override {
+    // Releasing the helper lock may use up the permit's lease, so the attempt gets a second chance.
+    guard attempt(detail::lock_wait* wait) const override {
+        const bool may_wait = wait == nullptr;
         guard permit = poll_for_lock(may_wait);
         if (is_expired(permit)) {
             permit.release();
@@ -100,7 +101,7 @@ private:
 
         guard locked = try_acquire_without_events(lock_);
         if (locked.empty()) return std::nullopt;
-        guard permit = attempt();
+        guard permit = server_primitive::attempt(nullptr);
 
         // If the lock has expired in the meantime, another client may have overtaken this one.
         if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");

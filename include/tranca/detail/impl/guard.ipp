@@ -2,7 +2,7 @@
 
 #include <tranca/guard.hpp>
 
-#include <tranca/detail/leases/guarded_transaction.hpp>
+#include <tranca/detail/protocol/scripted_transaction.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -10,14 +10,15 @@ inline namespace TRANCA_ABI {
 TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_words>& commands, bool releases) {
     if (empty()) throw lease_lost("nothing was written, because the guard is empty");
     try {
-        const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
+        const auto prepared = store_->prepare_transaction(lease_.owner, commands, releases);
         if (!*this) detail::throw_lock_not_held(store_->description());
 
         if (releases) store_->waiters().on_release_sent(store_->keys);
-        const auto result = send_transaction(script);
+        const auto result = send_transaction(prepared);
         detail::require_all_succeeded(result[0], commands);
-        lease_.is_released = result[1].succeeded();
-        if (lease_.is_released) {
+        const bool has_released = result[1].succeeded();
+        if (has_released) {
+            lease_.state = lease_state::released;
             store_->waiters().on_release_answered(store_->keys);
             lease_.events.on_release(*store_, release_result::released);
         }
@@ -33,10 +34,10 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
 }
 
 // The guard stays false unless the outcome is known, because a late script could overwrite the holder's next write.
-TRANCA_INLINE reply guard::send_transaction(const detail::guarded_transaction& script) {
+TRANCA_INLINE reply guard::send_transaction(const detail::holder_store::prepared_transaction& send) {
     const auto lease_end = std::exchange(lease_.end, detail::os::time_with_suspensions());
     try {
-        auto result = script.send();
+        auto result = send();
         if (!result.is_nil()) {
             lease_.end = lease_end;
             return result;
@@ -50,49 +51,28 @@ TRANCA_INLINE reply guard::send_transaction(const detail::guarded_transaction& s
 
 TRANCA_INLINE release_result guard::release() noexcept {
     if (is_released()) return release_result::not_held;
-    if (*this) {
-        lease_.was_given_up_in_time = true;
-        lease_.end = detail::os::time_with_suspensions();
-    }
+    const bool is_in_time = *this || lease_.state == lease_state::unconfirmed_in_time;
+    lease_.end = std::chrono::nanoseconds::zero();
     try {
-        const auto result = run_release();
+        auto outcome = store_->release(lease_.owner);
+        if (lease_.state != lease_state::held) outcome.may_have_run_before = true;
+        lease_.state = lease_state::released;
+        const auto result = is_in_time ? outcome.in_time() : outcome.too_late();
         lease_.events.on_release(*store_, result);
         return result;
     } catch (const error& failure) {
-        return postpone_release(failure.what());
+        return postpone_release(is_in_time, failure.what());
     } catch (...) {
-        return postpone_release("an exception other than tranca::error");
+        return postpone_release(is_in_time, "an exception other than tranca::error");
     }
 }
 
-TRANCA_INLINE release_result guard::run_release() {
-    store_->waiters().on_release_sent(store_->keys);
-    const auto found = store_->begin(detail::operation::repeatable).run([this] { return send_release(); });
-    lease_.is_released = true;
-    store_->waiters().on_release_answered(store_->keys);
-
-    if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
-    const bool may_have_run_twice = lease_.is_release_in_doubt || store_->redis.may_resend();
-    if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
-    return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
-}
-
-TRANCA_INLINE release_result guard::postpone_release(std::string_view reason) noexcept {
-    if (lease_.may_release_later) store_->release_later(lease_.owner);
-    lease_.may_release_later = false;
-    lease_.is_release_in_doubt = true;
-    if (!lease_.was_given_up_in_time) report_loss("the lease had ended before it was released");
+TRANCA_INLINE release_result guard::postpone_release(bool is_in_time, std::string_view reason) noexcept {
+    if (lease_.state == lease_state::held) store_->release_later(lease_.owner);
+    lease_.state = is_in_time ? lease_state::unconfirmed_in_time : lease_state::unconfirmed_too_late;
+    if (!is_in_time) report_loss("the lease had ended before it was released");
     lease_.events.on_release(*store_, release_result::unknown, reason);
     return release_result::unknown;
-}
-
-TRANCA_INLINE detail::ownership guard::send_release() {
-    try {
-        return store_->release(lease_.owner);
-    } catch (const error& failure) {
-        if (failure.in_doubt()) lease_.is_release_in_doubt = true;
-        throw;
-    }
 }
 
 }  // namespace TRANCA_ABI

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/server_store.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -12,13 +12,11 @@ namespace detail {
 
 /// The sorted set of an atomic_semaphore. Each owner token is scored by its expiry, in milliseconds on the server's
 /// clock, and the key expires with the highest score.
-class atomic_permit_store final : public holder_store {
+class atomic_permit_store final : public semaphore_store {
 public:
     atomic_permit_store(const connection& server, std::string_view name, std::int64_t limit,
                         const atomic_semaphore_options& options)
-        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
-          limit_(limit),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+        : semaphore_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}), limit_(limit) {}
 
     // The script reads first, because during a slot migration it cannot access a key that it has just emptied.
     arguments release_command(const std::string& owner) const override {
@@ -49,10 +47,10 @@ local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
 redis.call('PEXPIREAT', KEYS[1], last_expiry)
 return 1
 )lua";
-        return {"EVAL", refresh_permit, "1", key, owner, ttl_ms_};
+        return {"EVAL", refresh_permit, "1", key, owner, ttl_ms};
     }
 
-    store_kind kind() const noexcept override { return store_kind::atomic_permits; }
+    release_permissions permissions() const noexcept override { return release_permissions::atomic_permits; }
 
     // The suffix shows an operator which limit each holder has enforced.
     std::string new_owner_token() const override {
@@ -61,7 +59,6 @@ return 1
 
 private:
     std::int64_t limit_;
-    std::string ttl_ms_;
 };
 
 }  // namespace detail

@@ -12,7 +12,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Throws errc::invalid_argument unless claim_and_read() can run these commands.
-void require_reads(const holder_store& lock, const std::vector<command_words>& reads);
+void require_reads(const server_store& lock, const std::vector<command_words>& reads);
 
 /// Runs SET NX PX and, if that takes the lock, the reads in the same script. A read that fails releases the lock again.
 [[nodiscard]] bool claim_and_read(claim_requests& redis, const std::string& key, const std::string& owner,

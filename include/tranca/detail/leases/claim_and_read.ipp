@@ -10,7 +10,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE void require_reads(const holder_store& lock, const std::vector<command_words>& reads) {
+TRANCA_INLINE void require_reads(const server_store& lock, const std::vector<command_words>& reads) {
     require_commands(reads);
     for (const auto& each : reads) {
         require_scriptable(each);

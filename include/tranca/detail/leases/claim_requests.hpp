@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/server_store.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -15,7 +15,7 @@ namespace detail {
 /// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
 class claim_requests {
 public:
-    claim_requests(const holder_store& store, const std::string& owner);
+    claim_requests(const server_store& store, const std::string& owner);
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
@@ -35,7 +35,7 @@ private:
         return result;
     }
 
-    const holder_store& store_;
+    const server_store& store_;
     const std::string& owner_;
     const undo_command undo_;
     bool has_begun_ = false;

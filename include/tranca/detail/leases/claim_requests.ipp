@@ -6,7 +6,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE claim_requests::claim_requests(const holder_store& store, const std::string& owner)
+TRANCA_INLINE claim_requests::claim_requests(const server_store& store, const std::string& owner)
     : store_(store), owner_(owner), undo_([this] { return store_.release_command(owner_); }) {}
 
 TRANCA_INLINE reply claim_requests::command(const command_words& words) {

@@ -54,7 +54,7 @@ TRANCA_INLINE void guard_renewer::start_threads() try {
 }
 
 TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store) {
-    if (!store.redis.is_thread_safe())
+    if (!store.client().is_thread_safe)
         throw store.cannot("renew", {errc::invalid_argument, "the connection is not known to be thread-safe"});
 }
 

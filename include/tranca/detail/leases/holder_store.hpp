@@ -10,6 +10,7 @@
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/protocol/ownership.hpp>
+#include <tranca/release_result.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -23,61 +24,63 @@ struct lease_terms {
     std::chrono::nanoseconds usable{};
 };
 
-/// The keys in which a primitive records its holders. A guard releases and extends its lease through this
-/// interface. Both operations are idempotent.
+/// The answer to a release.
+struct release_outcome {
+    /// Returns the result for a holder that has given up its lease in time.
+    [[nodiscard]] release_result in_time() const noexcept {
+        if (found == ownership::ours) return release_result::released;
+        return may_have_run_before ? release_result::unknown : too_late();
+    }
+
+    /// Returns the result for a holder whose lease had already ended.
+    [[nodiscard]] release_result too_late() const noexcept {
+        return found == ownership::foreign ? release_result::taken : release_result::expired;
+    }
+
+    ownership found;
+    bool may_have_run_before;  ///< If so, an earlier request may be the reason why the lock is gone.
+};
+
+/// The keys in which a primitive records its holders, and through which a guard extends, releases and commits. Times
+/// are those of os::time_with_suspensions().
 class holder_store {
 public:
+    /// Sends a transaction. Returns the replies to its commands and whether the lock was released, or nil if the lock
+    /// is not held.
+    using prepared_transaction = std::function<reply()>;
+
     virtual ~holder_store() = default;
     holder_store(const holder_store&) = delete;
 
-    [[nodiscard]] virtual arguments release_command(const std::string& owner) const = 0;
-    [[nodiscard]] virtual arguments extend_command(const std::string& owner) const = 0;
+    /// Returns the new end of the lease, which is in the past if `owner` no longer holds it. `old_end` is unknown for a
+    /// detached token.
+    [[nodiscard]] std::chrono::nanoseconds extend(const std::string& owner,
+                                                  std::optional<std::chrono::nanoseconds> old_end) const;
 
-    [[nodiscard]] virtual store_kind kind() const noexcept = 0;
+    /// Releases a lease, and wakes a thread of this client that waits for it.
+    [[nodiscard]] release_outcome release(const std::string& owner) const;
 
-    /// Returns whether the keys are strings that hold the owner token, which is not so for a semaphore.
-    [[nodiscard]] bool is_lock() const noexcept {
-        return kind() == store_kind::lock || kind() == store_kind::multi_lock;
-    }
+    /// Takes over a release that has failed. Nobody may use `owner` afterward.
+    virtual void release_later(const std::string& owner) const noexcept = 0;
+
+    [[nodiscard]] virtual bool has_unconfirmed_releases() const = 0;
+
+    /// Throws errc::invalid_argument if the primitive, its connection or a command is not supported.
+    [[nodiscard]] virtual prepared_transaction prepare_transaction(const std::string& owner,
+                                                                   const std::vector<command_words>& commands,
+                                                                   bool releases) const = 0;
 
     [[nodiscard]] virtual std::string new_owner_token() const;
 
-    ownership release(const std::string& owner) const;
-    ownership extend(const std::string& owner) const;
-
     [[nodiscard]] bool has_ttl() const noexcept { return terms_.has_value(); }
 
-    /// Returns until when a holder may rely on a lease that it requests now, in terms of os::time_with_suspensions().
+    /// Returns until when a holder may rely on a lease that it requests now.
     [[nodiscard]] std::chrono::nanoseconds new_lease_end() const noexcept {
         return terms_ ? os::time_with_suspensions() + terms_->usable : (std::chrono::nanoseconds::max)();
     }
 
-    /// Begins a lock operation in the connection's recovery layer.
-    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, connection_->failures, kind}; }
-
-    /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
-    template <class Requests>
-    auto query(const Requests& requests) const {
-        try {
-            return begin(operation::repeatable).run(requests);
-        } catch (const error& failure) {
-            throw with_effect(failure, effect::none);
-        }
-    }
-
-    [[nodiscard]] const unconfirmed_releases& unconfirmed() const;
-
-    [[nodiscard]] local_queues& waiters() const { return connection_->waiters.get(); }
-
-    [[nodiscard]] const std::function<void(const event&)>& event_handler() const noexcept {
-        return connection_->on_event;
-    }
-
-    /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
-    void release_later(const std::string& owner) const noexcept;
-
-    /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
-    [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const;
+    [[nodiscard]] const client_state& client() const noexcept { return *client_; }
+    [[nodiscard]] local_queues& waiters() const { return client_->waiters.get(); }
 
     /// Returns the key for a message, or all the keys of a multi_lock.
     [[nodiscard]] std::string description() const;
@@ -85,24 +88,25 @@ public:
     /// Adds `verb` and the key to the message of an error.
     [[nodiscard]] error cannot(const std::string& verb, const error& cause) const;
 
-    session& redis;
     const std::vector<std::string> keys;  ///< Only a multi_lock has more than one.
     const std::string& key = keys.front();
+    const std::string ttl_ms;  ///< The TTL as the argument of a command, which is empty for a naive_lock.
 
 protected:
-    holder_store(const connection& server, std::vector<std::string> all_keys, std::optional<lease_terms> terms);
-
-    holder_store(const connection& server, std::string_view prefix, std::string_view name,
-                 std::optional<lease_terms> terms)
-        : holder_store(server, std::vector{checked_key(prefix, name)}, terms) {}
+    holder_store(std::shared_ptr<client_state> shared, std::vector<std::string> all_keys,
+                 std::optional<lease_terms> terms);
 
     /// Returns `prefix` followed by `name`. Throws errc::invalid_argument if the name is empty or too long.
     [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name);
 
-private:
-    ownership run_script(const arguments& eval) const;
+    [[nodiscard]] milliseconds ttl() const noexcept { return terms_->ttl; }
 
-    std::shared_ptr<connection_state> connection_;
+private:
+    virtual std::chrono::nanoseconds run_extension(const std::string& owner,
+                                                   std::optional<std::chrono::nanoseconds> old_end) const = 0;
+    virtual release_outcome run_release(const std::string& owner) const = 0;
+
+    std::shared_ptr<client_state> client_;
     std::optional<lease_terms> terms_;  // Empty if the lease never expires.
 };
 

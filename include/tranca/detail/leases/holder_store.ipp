@@ -22,9 +22,12 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
     if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
 }
 
-TRANCA_INLINE holder_store::holder_store(const connection& server, std::vector<std::string> all_keys,
+TRANCA_INLINE holder_store::holder_store(std::shared_ptr<client_state> shared, std::vector<std::string> all_keys,
                                          std::optional<lease_terms> terms)
-    : redis(*server.state_->redis), keys(std::move(all_keys)), connection_(server.state_), terms_(terms) {}
+    : keys(std::move(all_keys)),
+      ttl_ms(terms ? std::to_string(terms->ttl.count()) : ""),
+      client_(std::move(shared)),
+      terms_(terms) {}
 
 TRANCA_INLINE std::string holder_store::checked_key(std::string_view prefix, std::string_view name) {
     constexpr std::size_t max_key_size = 1024 * 1024;
@@ -36,38 +39,20 @@ TRANCA_INLINE std::string holder_store::checked_key(std::string_view prefix, std
 
 TRANCA_INLINE std::string holder_store::new_owner_token() const { return labeled_token(); }
 
-TRANCA_INLINE ownership holder_store::release(const std::string& owner) const {
-    return run_script(release_command(owner));
-}
-
-TRANCA_INLINE ownership holder_store::extend(const std::string& owner) const {
-    return run_script(extend_command(owner));
-}
-
-TRANCA_INLINE const unconfirmed_releases& holder_store::unconfirmed() const {
-    return connection_->failures.releases.get();
-}
-
-TRANCA_INLINE void holder_store::release_later(const std::string& owner) const noexcept {
+TRANCA_INLINE std::chrono::nanoseconds holder_store::extend(const std::string& owner,
+                                                            std::optional<std::chrono::nanoseconds> old_end) const {
     try {
-        const auto now = os::time_with_suspensions();
-        const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
-        connection_->failures.releases.get().add({release_command(owner), expiry}, now);
-    } catch (...) {
-        // Without memory, the lock is left to expire.
-    }
-}
-
-TRANCA_INLINE std::chrono::nanoseconds holder_store::extend_lease(const std::string& owner) const {
-    try {
-        return begin(operation::repeatable).run([&] {
-            const auto new_end = new_lease_end();
-            const auto found = extend(owner);
-            return found == ownership::ours ? new_end : os::time_with_suspensions();
-        });
+        return run_extension(owner, old_end);
     } catch (const error& failure) {
         throw cannot("extend", failure);
     }
+}
+
+TRANCA_INLINE release_outcome holder_store::release(const std::string& owner) const {
+    waiters().on_release_sent(keys);
+    const auto outcome = run_release(owner);
+    waiters().on_release_answered(keys);
+    return outcome;
 }
 
 TRANCA_INLINE std::string holder_store::description() const {
@@ -86,17 +71,6 @@ TRANCA_INLINE error holder_store::cannot(const std::string& verb, const error& c
                 subject + "in a Cluster, the braces in a name must form a hash tag, as in \"{tag}rest\" (CROSSSLOT)",
                 outcome};
     return {cause.reason(), subject + cause.text(), outcome};
-}
-
-// The scripts are so short that EVALSHA, which needs a fallback, would gain little.
-TRANCA_INLINE ownership holder_store::run_script(const arguments& eval) const {
-    try {
-        return to_ownership(redis.command(words_of(eval)).integer());
-    } catch (const error& failure) {
-        if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
-            return ownership::foreign;
-        throw;
-    }
 }
 
 }  // namespace detail

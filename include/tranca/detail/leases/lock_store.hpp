@@ -3,14 +3,14 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/server_store.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A string key that holds the owner token of a lock.
-class lock_store final : public holder_store {
+class lock_store final : public server_store {
 public:
     lock_store(const connection& server, std::string_view name, const naive_lock_options& options);
 
@@ -20,10 +20,7 @@ public:
 
     arguments extend_command(const std::string& owner) const override;
 
-    store_kind kind() const noexcept override { return store_kind::lock; }
-
-private:
-    std::string ttl_ms_;  // Empty for a naive_lock.
+    release_permissions permissions() const noexcept override { return release_permissions::lock; }
 };
 
 }  // namespace detail

@@ -9,11 +9,10 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 TRANCA_INLINE lock_store::lock_store(const connection& server, std::string_view name, const naive_lock_options& options)
-    : holder_store(server, options.prefix, name, std::nullopt) {}
+    : server_store(server, options.prefix, name, std::nullopt) {}
 
 TRANCA_INLINE lock_store::lock_store(const connection& server, std::string_view name, const lock_options& options)
-    : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
-      ttl_ms_(std::to_string(options.ttl.count())) {}
+    : server_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}) {}
 
 TRANCA_INLINE arguments lock_store::release_command(const std::string& owner) const {
     return {"EVAL", check_and_delete, "1", key, owner};
@@ -27,7 +26,7 @@ if owner ~= ARGV[1] then return -1 end
 if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
 return 1
 )lua";
-    return {"EVAL", check_and_expire, "1", key, owner, ttl_ms_};
+    return {"EVAL", check_and_expire, "1", key, owner, ttl_ms};
 }
 
 }  // namespace detail

@@ -30,7 +30,7 @@ public:
         bool has_turn = false;
         const auto acquire = [&] {
             has_turn = take_turn(time_left_until(deadline));
-            return has_turn ? lock_->wait_until(deadline, never_stop{}) : guard{};
+            return has_turn ? lock_->wait_until({deadline, never_stop{}}) : guard{};
         };
         try {
             renewing_guard held{lock_->with_events(acquire)};

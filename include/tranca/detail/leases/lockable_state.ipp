@@ -14,7 +14,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> lock) : lock_(std::move(lock)) {
-    guard_renewer::require_thread_safe(lock_->store());
+    guard_renewer::require_thread_safe(*lock_->store_);
     os::watch_for_exit();
 }
 
@@ -70,7 +70,7 @@ TRANCA_INLINE void lockable_state::require() {
     auto& shared = turns_.get();
     const std::lock_guard lock{shared.mutex};
     if (shared.owner == std::this_thread::get_id() && shared.held) return;
-    throw lease_lost("this thread does not hold \"" + printable(lock_->store().description()) + "\" or has lost it");
+    throw lease_lost("this thread does not hold \"" + printable(lock_->store_->description()) + "\" or has lost it");
 }
 
 }  // namespace detail

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/server_store.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -25,11 +25,10 @@ namespace detail {
 
 /// The string keys of a multi_lock, which all hold the same owner token. These scripts read them with pcall, so that a
 /// key of another type counts as someone else's and does not keep the others from being released.
-class multi_lock_store final : public holder_store {
+class multi_lock_store final : public server_store {
 public:
     multi_lock_store(const connection& server, const std::vector<std::string>& names, const lock_options& options)
-        : holder_store(server, keys_for(options.prefix, names), lease_terms{options.ttl, options.margin}),
-          ttl_ms_(std::to_string(options.ttl.count())) {}
+        : server_store(server, keys_for(options.prefix, names), lease_terms{options.ttl, options.margin}) {}
 
     // Deletes the keys that are still ours, and returns the worst result that check_and_delete would have for any key.
     arguments release_command(const std::string& owner) const override {
@@ -57,13 +56,13 @@ return 1
         return eval(check_and_expire_all, owner);
     }
 
-    store_kind kind() const noexcept override { return store_kind::multi_lock; }
+    release_permissions permissions() const noexcept override { return release_permissions::multi_lock; }
 
     /// Returns the command that runs `script` on all keys, with the owner token and the TTL as its arguments.
     [[nodiscard]] arguments eval(std::string_view script, const std::string& owner) const {
         arguments command{"EVAL", script, keys.size()};
         command.insert(command.end(), keys.begin(), keys.end());
-        command.insert(command.end(), {owner, ttl_ms_});
+        command.insert(command.end(), {owner, ttl_ms});
         return command;
     }
 
@@ -73,8 +72,6 @@ private:
             name = checked_key(prefix, name);
         return names;
     }
-
-    std::string ttl_ms_;
 };
 
 }  // namespace detail

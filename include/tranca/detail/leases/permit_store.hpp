@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/detail/leases/holder_store.hpp>
+#include <tranca/detail/leases/server_store.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
@@ -32,12 +32,12 @@ private:
 };
 
 /// A sorted set of owner tokens that are scored by their last refresh, as the book's three semaphores use.
-class permit_store final : public holder_store {
+class permit_store final : public semaphore_store {
 public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
     permit_store(const connection& server, std::string_view name, const semaphore_options& options,
                  std::string order_key = {})
-        : holder_store(server, "", name, lease_terms{options.ttl, options.margin}),
+        : semaphore_store(server, "", name, lease_terms{options.ttl, options.margin}),
           order_key_(std::move(order_key)),
           clock_(options) {
         if (ends_with(name, ":owner") || ends_with(name, ":counter"))
@@ -74,7 +74,7 @@ return 1
         return {"EVAL", refresh_permit, "1", key, owner, clock_.now(), clock_.one_ttl_ago()};
     }
 
-    store_kind kind() const noexcept override { return store_kind::permits; }
+    release_permissions permissions() const noexcept override { return release_permissions::permits; }
 
 private:
     std::string order_key_;

@@ -14,7 +14,7 @@ inline void report_event(const holder_store& store, event reported) noexcept {
     try {
         const auto reason = without_tokens(reported.detail);  // The application's own client may quote a command.
         reported.detail = reason;
-        store.event_handler()(reported);
+        store.client().on_event(reported);
     } catch (...) {
         // A handler must not change the result of the operation.
     }

@@ -1,8 +1,6 @@
 #pragma once
 
-#include <array>
 #include <atomic>
-#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -13,10 +11,6 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
-/// The ways in which the primitives record their holders, each of which needs its own ACL permissions. `count`
-/// is their number, and stays last.
-enum class store_kind { lock, multi_lock, permits, atomic_permits, count };
 
 /// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
 /// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
@@ -60,15 +54,11 @@ public:
     /// Runs one of the application's commands, whose error replies are less predictable.
     reply application_command(const command_words& words);
 
-    /// Returns the flag that records whether the ACL user is known to be able to release this kind of lock.
-    [[nodiscard]] std::atomic<bool>& may_release(store_kind kind) {
-        return may_release_.at(static_cast<std::size_t>(kind));
-    }
+    /// One bit for each check of the ACL user's permissions that has passed. The callers assign the bits.
+    std::atomic<unsigned> checked_permissions{0};
 
 private:
     [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run);
-
-    std::array<std::atomic<bool>, static_cast<std::size_t>(store_kind::count)> may_release_{};
 };
 
 }  // namespace detail

@@ -2,13 +2,12 @@
 
 // Adds a mutex, the clock and blocking to queue_policy, whose functions of the same names explain these.
 
-#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <type_traits>
 #include <vector>
 
+#include <tranca/detail/waiting/wait_limit.hpp>
 #include <tranca/detail/waiting/wait_policy.hpp>
 
 namespace tranca {
@@ -45,27 +44,14 @@ public:
     void on_failure() noexcept;
 
     /// Returns for how long this thread has been one of those that poll.
-    [[nodiscard]] clock::duration time_polling() const;
+    [[nodiscard]] clock::duration time_at_front() const;
 
     /// Blocks until the next attempt is due, the deadline has come, or the wait is canceled.
-    template <class Deadline, class Stop>
-    void pause_for(clock::duration duration, Deadline deadline, const Stop& stop) {
-        constexpr milliseconds stop_interval{50};      // As acquirable promises.
-        constexpr milliseconds clock_interval{1'000};  // The deadline may be on a clock that jumps.
-        constexpr auto check_interval = std::is_same_v<Stop, never_stop> ? clock_interval : stop_interval;
-        begin_pause(duration);
-        while (!stop.stop_requested()) {
-            const auto timeout = (std::min)(time_left_until(deadline), check_interval);
-            if (timeout <= milliseconds::zero()) return;
-            const bool is_due = wait_until_due(clock::now() + timeout);
-            if (is_due) return;
-        }
-    }
+    void pause_for(clock::duration duration, const wait_limit& limit);
 
 private:
     struct sleeper;
 
-    void begin_pause(clock::duration duration) noexcept;
     [[nodiscard]] bool wait_until_due(clock::time_point deadline);
 
     std::mutex& mutex_;

@@ -2,6 +2,7 @@
 
 #include <tranca/detail/waiting/local_queues.hpp>
 
+#include <algorithm>
 #include <condition_variable>
 
 #include <tranca/detail/waiting/queue_policy.hpp>
@@ -54,13 +55,20 @@ TRANCA_INLINE void local_waiter::on_failure() noexcept {
     policy_.on_failure(*self_);
 }
 
-TRANCA_INLINE clock::duration local_waiter::time_polling() const {
+TRANCA_INLINE clock::duration local_waiter::time_at_front() const {
     const std::lock_guard lock{mutex_};
     return self_->polls_since ? clock::now() - *self_->polls_since : clock::duration::zero();
 }
 
-TRANCA_INLINE void local_waiter::begin_pause(clock::duration duration) noexcept {
+// The limit may run code of the application, so it is checked without the mutex.
+TRANCA_INLINE void local_waiter::pause_for(clock::duration duration, const wait_limit& limit) {
     queue_policy::begin_pause(*self_, duration, clock::now());  // Touches nothing that other threads use.
+    while (!limit.is_stopped()) {
+        const auto timeout = (std::min)(limit.time_left(), limit.check_interval);
+        if (timeout <= milliseconds::zero()) return;
+        const bool is_due = wait_until_due(clock::now() + timeout);
+        if (is_due) return;
+    }
 }
 
 TRANCA_INLINE bool local_waiter::wait_until_due(clock::time_point deadline) {

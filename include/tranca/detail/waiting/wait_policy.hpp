@@ -16,11 +16,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The default for the `stop` parameter of a wait.
-struct never_stop {
-    [[nodiscard]] static constexpr bool stop_requested() noexcept { return false; }
-};
-
 /// The pauses of a waiter for a busy lock, which are a small fraction of the time that it has waited. With exponential
 /// backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
 class poll_schedule {

@@ -1,0 +1,112 @@
+#pragma once
+
+#include <tranca/detail/leases/server_store.hpp>
+
+#include <algorithm>
+#include <utility>
+
+#include <tranca/detail/protocol/scripted_transaction.hpp>
+#include <tranca/detail/session/round_trip.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+TRANCA_INLINE server_store::server_store(const connection& server, std::vector<std::string> all_keys,
+                                         std::optional<lease_terms> terms)
+    : holder_store(server.state_, std::move(all_keys), terms),
+      redis(*server.state_->redis),
+      failures_(server.state_->failures) {}
+
+TRANCA_INLINE const unconfirmed_releases& server_store::unconfirmed() const { return failures_.releases.get(); }
+
+// The check releases an owner token that holds nothing.
+TRANCA_INLINE void server_store::check_permissions() const {
+    const unsigned bit = 1U << static_cast<unsigned>(permissions());
+    if ((redis.checked_permissions & bit) != 0) return;
+    query([this] { return run_script(release_command(new_owner_token())); });
+    redis.checked_permissions |= bit;
+}
+
+// One server that still has the key has had it all along, so even an answer after the old end is valid.
+TRANCA_INLINE std::chrono::nanoseconds server_store::run_extension(
+    const std::string& owner, std::optional<std::chrono::nanoseconds> /*old_end*/) const {
+    return begin(operation::repeatable).run([&] {
+        const auto new_end = new_lease_end();
+        const bool is_held = send_extension(owner);
+        return is_held ? new_end : os::time_with_suspensions();
+    });
+}
+
+TRANCA_INLINE bool server_store::send_extension(const std::string& owner) const {
+    return run_script(extend_command(owner)) == ownership::ours;
+}
+
+TRANCA_INLINE release_outcome server_store::run_release(const std::string& owner) const {
+    auto retries = begin(operation::repeatable);
+    const auto found = retries.run([&] { return run_script(release_command(owner)); });
+    return {found, retries.outcome() == effect::in_doubt || redis.may_resend()};
+}
+
+TRANCA_INLINE void server_store::release_later(const std::string& owner) const noexcept {
+    try {
+        const auto now = os::time_with_suspensions();
+        const auto expiry = has_ttl() ? now + ttl() : (std::chrono::nanoseconds::max)();
+        failures_.releases.get().add({release_command(owner), expiry}, now);
+    } catch (...) {
+        // Without memory, the lock is left to expire.
+    }
+}
+
+// The scripts are so short that EVALSHA, which needs a fallback, would gain little.
+TRANCA_INLINE ownership server_store::run_script(const arguments& eval) const {
+    try {
+        return to_ownership(redis.command(words_of(eval)).integer());
+    } catch (const error& failure) {
+        if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
+            return ownership::foreign;
+        throw;
+    }
+}
+
+TRANCA_INLINE holder_store::prepared_transaction server_store::prepare_transaction(
+    const std::string& owner, const std::vector<command_words>& commands, bool releases) const {
+    require_commands(commands);
+    scripted_transaction request{commands, keys, {owner, releases ? "release" : "keep", std::to_string(keys.size())}};
+    if (redis.may_resend())
+        throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
+    const auto has_hash_tag = [](const std::string& each) { return each.find('{') != std::string::npos; };
+    const bool may_be_in_cluster = std::any_of(request.keys().begin(), request.keys().end(), has_hash_tag);
+    if (may_be_in_cluster) request.guard_against_migration(key + ":{" + key + "}:absent");
+    return [this, request = std::move(request)] { return run_transaction(request); };
+}
+
+// The request is repeated only if it has certainly not run.
+TRANCA_INLINE reply server_store::run_transaction(const scripted_transaction& request) const {
+    constexpr std::string_view check_and_run = R"lua(
+local lock_count = tonumber(ARGV[3])
+for i = 1, lock_count do
+  if redis.pcall('GET', KEYS[i]) ~= ARGV[1] then return nil end
+end
+local replies, succeeded = run_commands(4)
+if replies.err then return replies end
+if not succeeded or ARGV[2] ~= 'release' then return {replies, 0} end
+local deleted = redis.pcall('DEL', unpack(KEYS, 1, lock_count))
+return {replies, deleted == lock_count and 1 or 0}
+)lua";
+    // A closed connection would leave the script in doubt, so a harmless request finds that out first.
+    if (redis.may_be_stale()) query([this] { return redis.pipeline({command_words{"GET", key}}); });
+
+    const auto script = std::string{run_commands_function}.append(check_and_run);
+    auto result = begin(operation::commit).run([&] {
+        auto answer = redis.pipeline({request.eval(script)}).front();
+        if (!answer.is_error()) return answer;
+        throw hiredis::to_error(answer.text(), may_follow_execution(answer.text()) ? effect::in_doubt : effect::none);
+    });
+    if (!result.is_nil() && result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
+    return result;
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
