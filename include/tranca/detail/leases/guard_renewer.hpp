@@ -69,7 +69,7 @@ public:
     /// Returns the rest of the lease, which is zero once it has ended. Never blocks.
     [[nodiscard]] std::chrono::nanoseconds time_left() const noexcept {
         const auto now = os::time_with_suspensions();
-        if (is_inherited() || is_committing_ || !lease_.is_valid(now)) return {};
+        if (is_inherited() || !is_holding() || !lease_.is_valid(now)) return {};
         return (std::max)(lease_.end() - now, std::chrono::nanoseconds::zero());
     }
 
@@ -93,27 +93,42 @@ public:
     reply commit(const command_list& commands) {
         std::optional<turn> exclusive{std::in_place, *this};
         expire_guard_if_ended();
-        is_committing_ = true;
+        change_phase(phase::renewing, phase::committing);
         auto result = write(&guard::commit, commands);
-        is_given_up_ = true;
+        phase_ = phase::given_up;
         exclusive.reset();
         events_.on_release(*store_, held_.is_released() ? release_result::released : release_result::unknown);
         return result;
     }
 
-    /// Lets the lease run out, as after max_hold. Never blocks.
-    void stop_renewing() noexcept { is_stopped_ = true; }
+    /// Lets the lease run out, as after max_hold. Never blocks. commit() must not be called afterward.
+    void stop_renewing() noexcept { change_phase(phase::renewing, phase::running_out); }
 
     /// Ends the lease and waits for the threads. Returns the guard, which the caller then has to itself.
     guard& give_up() noexcept;
 
 private:
+    // A lease that ends in any phase but `given_up` is lost.
+    enum class phase {
+        renewing,
+        running_out,  // After stop_renewing().
+        committing,   // Returns to `renewing` if the commit fails.
+        given_up,     // After a commit, or a give_up() within the lease. This phase is final.
+    };
+
+    void change_phase(phase from, phase to) noexcept { phase_.compare_exchange_strong(from, to); }
+
+    [[nodiscard]] bool is_holding() const noexcept {
+        const phase current = phase_;
+        return current == phase::renewing || current == phase::running_out;
+    }
+
     // Exclusive access to the guard, whose state is published afterward.
     struct turn {
         explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {}
         ~turn() {
             self.publish();
-            self.is_committing_ = false;
+            self.change_phase(phase::committing, phase::renewing);
             self.changed_.notify_one();
             self.wake_watcher();
         }
@@ -132,7 +147,8 @@ private:
     void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
 
     void expire_guard_if_ended() noexcept {
-        if (time_left().count() == 0 && !is_given_up_) expire_guard();  // give_up() ends a valid lease too.
+        const bool has_ended = time_left().count() == 0;
+        if (has_ended && phase_ != phase::given_up) expire_guard();  // give_up() ends a valid lease too.
     }
 
     [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
@@ -165,9 +181,7 @@ private:
     const milliseconds max_hold_;
     std::function<void(const error&)> on_lost_;
     mutable published_lease lease_;
-    std::atomic<bool> is_stopped_{false};
-    std::atomic<bool> is_committing_{false};
-    std::atomic<bool> is_given_up_;  // The application has ended the lease, so its end is no loss.
+    std::atomic<phase> phase_;
 
     hold_reporter events_;  // Taken from the guard until give_up(), because that would report with the mutex held.
 

@@ -18,7 +18,7 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
       max_hold_(max_hold),
       on_lost_(std::move(on_lost)),
       lease_(end_of(held)),
-      is_given_up_(held.is_released()) {
+      phase_(held.is_released() ? phase::given_up : phase::renewing) {
     require_thread_safe(*store_);
     if (!store_->has_ttl() && (max_hold.count() > 0 || on_lost_))
         throw store_->cannot("renew", {errc::invalid_argument, "max_hold and on_lost need a lock with a TTL"});
@@ -37,7 +37,7 @@ TRANCA_INLINE void guard_renewer::start_threads() try {
     thread_ = os::start_thread_without_signals([this, signals_of_creator] {
         renew_while_valid();
         wake_watcher();
-        if (is_given_up_ || !events_.is_active()) return;
+        if (phase_ == phase::given_up || !events_.is_active()) return;
         signals_of_creator.apply_to_this_thread();
         report_loss();
     });
@@ -60,7 +60,7 @@ TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store)
 
 TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
     const bool was_valid = lease_.is_valid(os::time_with_suspensions());
-    if (was_valid) is_given_up_ = true;  // The watcher must see this by the time it sees that the lease has ended.
+    if (was_valid) phase_ = phase::given_up;  // The watcher must see this before it sees the end of the lease.
     lease_.give_up();
     wake_watcher();
     {
@@ -88,7 +88,7 @@ TRANCA_INLINE void guard_renewer::renew_while_valid() {
 }
 
 TRANCA_INLINE void guard_renewer::renew_if_due() noexcept {
-    if (time_until_renewal().count() > 0 || is_stopped_ || is_past_max_hold()) return;
+    if (time_until_renewal().count() > 0 || phase_ != phase::renewing || is_past_max_hold()) return;
     try {
         renew();
     } catch (...) {
@@ -134,8 +134,8 @@ TRANCA_INLINE bool guard_renewer::wait_for_loss() {
     std::unique_lock lock{watcher_mutex_};
     while (lease_.is_valid(os::time_with_suspensions()))
         may_have_ended_.wait_for(lock, lease_.end() - os::time_with_suspensions());
-    may_have_ended_.wait(lock, [this] { return !is_committing_; });
-    return !is_given_up_;
+    may_have_ended_.wait(lock, [this] { return phase_ != phase::committing; });
+    return phase_ != phase::given_up;
 }
 
 TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
