@@ -43,7 +43,6 @@ public:
     void on_busy();
     void on_failure() noexcept;
 
-    /// Returns for how long this thread has been one of those that poll.
     [[nodiscard]] clock::duration time_at_front() const;
 
     /// Blocks until the next attempt is due, the deadline has come, or the wait is canceled.
@@ -52,6 +51,7 @@ public:
 private:
     struct sleeper;
 
+    void begin_attempt() noexcept;
     [[nodiscard]] bool wait_until_due(clock::time_point deadline);
 
     std::mutex& mutex_;

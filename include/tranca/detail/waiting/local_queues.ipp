@@ -57,7 +57,7 @@ TRANCA_INLINE void local_waiter::on_failure() noexcept {
 
 TRANCA_INLINE clock::duration local_waiter::time_at_front() const {
     const std::lock_guard lock{mutex_};
-    return self_->polls_since ? clock::now() - *self_->polls_since : clock::duration::zero();
+    return self_->front_since ? clock::now() - *self_->front_since : clock::duration::zero();
 }
 
 // The limit may run code of the application, so it is checked without the mutex.
@@ -65,10 +65,15 @@ TRANCA_INLINE void local_waiter::pause_for(clock::duration duration, const wait_
     queue_policy::begin_pause(*self_, duration, clock::now());  // Touches nothing that other threads use.
     while (!limit.is_stopped()) {
         const auto timeout = (std::min)(limit.time_left(), limit.check_interval);
-        if (timeout <= milliseconds::zero()) return;
+        if (timeout <= milliseconds::zero()) return begin_attempt();
         const bool is_due = wait_until_due(clock::now() + timeout);
         if (is_due) return;
     }
+}
+
+TRANCA_INLINE void local_waiter::begin_attempt() noexcept {
+    const std::lock_guard lock{mutex_};
+    queue_policy::begin_attempt(*self_, clock::now());
 }
 
 TRANCA_INLINE bool local_waiter::wait_until_due(clock::time_point deadline) {

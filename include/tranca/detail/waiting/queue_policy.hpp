@@ -3,17 +3,18 @@
 // Decides when each waiting thread of a connection makes its next attempt. Nothing here blocks or reads a clock.
 //
 // If every thread polled, a release would have to wait for a context behind all those polls. So the threads that wait
-// for the same thing form a FIFO queue, in which the first few poll and the others are parked. A queue only postpones
-// or advances attempts, so it cannot affect mutual exclusion.
+// for the same thing form a FIFO queue. Its *front* is the first thread that is not in an attempt, and only the front
+// may start one. A queue only postpones or advances attempts, so it cannot affect mutual exclusion.
 
 #include <algorithm>
+#include <array>
+#include <cassert>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <tranca/detail/waiting/wait_policy.hpp>
@@ -35,206 +36,231 @@ public:
         virtual void notify() noexcept = 0;
 
         const wait_terms terms;
-        clock::time_point paused_at;
-        clock::duration pause{};
         std::shared_ptr<queue> line;  ///< Null until the thread has joined.
         std::list<waiter*>::iterator position;
-        std::optional<clock::time_point> polls_since;  ///< Empty while it is parked.
-        bool is_woken = false;
-        bool is_poll_in_flight = false;
+        clock::time_point next_poll;
+        std::optional<clock::time_point> front_since;    ///< When it first had its turn.
+        std::optional<clock::time_point> attempt_start;  ///< Empty between attempts, and before it has joined.
+        bool has_held_back = false;
     };
 
     /// Joins without an attempt, and returns true, if Redis has only just answered the queue. Otherwise, a thread that
-    /// releases and acquires in a loop would overtake all others.
+    /// releases and acquires in a loop would starve the others. An older answer does not show that Redis is up, which a
+    /// new wait has to find out so that it can fail fast.
     [[nodiscard]] bool join_if_busy(waiter& self, clock::time_point now) {
+        constexpr milliseconds recently{20};
         const auto line = find_queue(self.terms);
-        const bool is_busy = line && was_answered(*line, recent_answer, now);
-        if (is_busy) join(self, now);
+        const bool is_busy = line && line->last_answer && now - *line->last_answer < recently;
+        if (is_busy) join(self);
         return is_busy;
     }
 
+    static void begin_pause(waiter& self, clock::duration pause, clock::time_point now) noexcept {
+        self.next_poll = now + pause;
+    }
+
+    /// Begins the thread's next attempt and returns nothing if that is due. Otherwise, returns when to ask again.
+    [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
+        const auto turn = start_of_turn(self, now);
+        if (now < turn) return turn;
+        if (!self.front_since) self.front_since = now;
+        if (now < self.line->held_back_until) return self.line->held_back_until;
+
+        const bool is_known_to_be_busy = self.line->vacancies == 0;
+        if (is_known_to_be_busy) return try_poll(self, now);
+        begin_attempt(self, now);
+        return std::nullopt;
+    }
+
+    /// Records an attempt. That includes one at a deadline, which would otherwise stop the queue if it hangs.
+    static void begin_attempt(waiter& self, clock::time_point now) noexcept {
+        assert(self.line && !self.attempt_start);
+        self.attempt_start = now;
+        notify_front(*self.line);
+    }
+
     void on_busy(waiter& self, clock::time_point now) {
+        if (!self.line) join(self);
+        auto& line = *self.line;
+        line.last_answer = now;
+        if (!self.attempt_start) return;
+        const bool may_have_overtaken_a_release = line.last_release >= *self.attempt_start;
+        line.vacancies = may_have_overtaken_a_release ? 1 : 0;
+        line.round_trip = now - *self.attempt_start;
         end_attempt(self);
-        if (!self.line) join(self, now);
-        self.line->last_answer = now;
     }
 
     void on_failure(waiter& self) noexcept {
+        if (!self.line) return;
+        self.line->last_answer.reset();
+        self.line->vacancies = 0;
         end_attempt(self);
-        if (self.line) self.line->last_answer.reset();
     }
 
-    /// Begins the pause after an attempt. For a parked thread, it counts from when that may poll.
-    static void begin_pause(waiter& self, clock::duration pause, clock::time_point now) noexcept {
-        self.paused_at = now;
-        self.pause = pause;
-    }
-
-    /// Ends the pause and returns nothing if the thread has to make its attempt now. Otherwise, returns when to ask
-    /// again.
-    [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
-        if (now < end_of_pause(self)) return end_of_pause(self);
-        const bool was_woken = std::exchange(self.is_woken, false);
-        if (was_woken) return std::nullopt;
-
-        const int max_in_flight = std::clamp(self.terms.max_requests / 2, 1, max_polls_in_flight);
-        const bool may_poll = self.polls_since && polls_in_flight_ < max_in_flight;
-        const auto overdue_after = (std::max)(patience, 2 * self.terms.polling.longest_pause());
-        if (may_poll || !was_answered(*self.line, overdue_after, now)) {
-            self.is_poll_in_flight = true;
-            ++polls_in_flight_;
-            return std::nullopt;
-        }
-        begin_pause(self, self.polls_since ? with_jitter(postponement) : self.terms.polling.pause_after({}), now);
-        return end_of_pause(self);
-    }
-
+    /// A grant makes a lock busy. For a semaphore, it allows one more attempt at a time until one finds it full,
+    /// because a fixed number would be either a stampede or too few.
     void leave(waiter& self, bool has_acquired, clock::time_point now) noexcept {
+        auto& line = *self.line;
         end_attempt(self);
-        self.line->waiters.erase(self.position);
-        if (self.line->waiters.empty()) return remove_queue_of(self);
-        promote(*self.line, now);
-        // More permits may be free, and a thread that has given up may have been woken for the lock.
-        const bool may_be_free = has_acquired ? self.terms.limit > 1 : self.polls_since.has_value();
-        if (may_be_free) wake_one(*self.line, now);
+        line.waiters.erase(self.position);
+        if (line.waiters.empty()) return remove_queue_of(self);
+        if (has_acquired) {
+            line.vacancies = (std::min)(line.vacancies + 1, self.terms.limit - 1);
+            line.earliest_poll = now + self.terms.polling.pause_after({});
+        }
+        notify_front(line);
     }
 
-    /// Wakes a thread whose attempt can follow the release to the server, which saves a round trip.
+    /// Lets the front go without waiting for its poll. Its attempt follows the release to the server, which saves a
+    /// round trip.
     void on_release_sent(const std::vector<std::string>& keys, clock::time_point now) noexcept {
         for (const auto& key : keys) {
-            const auto found = keys_.find(key);
-            if (found == keys_.end()) continue;
-            begin_gap_if_due(found->second, now);
-            wake_one(*found->second.queues.front(), found->second.streak_start);
+            const auto found = queues_.find(key);
+            if (found == queues_.end()) continue;
+            auto& line = *found->second.front();
+            hold_back_once(line, now);
+            announce_vacancy(line, now);
         }
     }
 
-    /// Wakes a thread again, because its attempt may have overtaken the release. The next queues get a chance too,
-    /// because the first may belong to a multi_lock that is still waiting for another key.
+    /// Lets the front go again, because its attempt may have overtaken the release. The queues of a key take turns.
     void on_release_answered(const std::vector<std::string>& keys, clock::time_point now) noexcept {
         for (const auto& key : keys) {
-            const auto found = keys_.find(key);
-            if (found == keys_.end()) continue;
-            auto& [queues, streak_start] = found->second;
-            int position = 0;
-            for (const auto& each : queues) {
-                each->last_answer = now;
-                if (position < max_pollers) wake_one(*each, streak_start);
-                ++position;
-            }
-            queues.splice(queues.end(), queues, queues.begin());
+            const auto found = queues_.find(key);
+            if (found == queues_.end()) continue;
+            auto& lines = found->second;
+            lines.front()->last_answer = now;
+            announce_vacancy(*lines.front(), now);
+            lines.splice(lines.end(), lines, lines.begin());
         }
     }
 
 private:
-    // Enough threads to fill a semaphore quickly, but not so many that their attempts delay a release.
-    static constexpr int max_pollers = 8;
-    // Polls leave half of a pool to the holders, and a larger pool does not make more of them worthwhile.
-    static constexpr int max_polls_in_flight = 8;
-    // Beyond that, a poll is put off as if its wait were a long one.
-    static constexpr milliseconds postponement{50};
-    // An answer this recent shows that Redis is up. Otherwise, a new wait has to find out, so that it can fail fast.
-    static constexpr milliseconds recent_answer{20};
-    // A queue without an answer for this long, and for two pauses, may have a stalled front, so the others try too.
-    static constexpr milliseconds patience{1'000};
-    // Gaps take a tenth of the time. They are saved up, because a thread cannot sleep for a few microseconds, and are
-    // limited, because a long hold should not delay its successor.
-    static constexpr int streak_per_gap = 10;
-    static constexpr clock::duration longest_streak = milliseconds{10};
-    static constexpr clock::duration longest_gap = milliseconds{10};
+    static constexpr auto long_ago = (clock::time_point::min)();
+    static constexpr auto when_notified = (clock::time_point::max)();
+    static constexpr int max_polls = 8;
 
     struct queue {
         std::list<waiter*> waiters;
+        std::int64_t vacancies = 0;  // How many attempts are expected to succeed. With none, the front polls.
         std::optional<clock::time_point> last_answer;  // Empty after a failure.
-        clock::time_point not_before;                  // The end of a gap.
+        clock::duration round_trip{};                  // That of the last attempt which has found the lock busy.
+        clock::time_point last_release = long_ago;
+        clock::time_point earliest_poll = long_ago;  // A poll right after our own grant would be wasted.
+        clock::time_point held_back_until = long_ago;
     };
 
-    struct contended_key {
-        std::list<std::shared_ptr<queue>> queues;  // Several if multi_locks overlap. They take turns at the front.
-        clock::time_point streak_start;            // In the future during a gap.
+    struct poll_slot {
+        const waiter* owner = nullptr;
+        clock::time_point free_from = long_ago;
     };
 
-    // While our threads pass a lock on without a break, other processes never find it free. So each such streak is
-    // followed by a gap.
-    static void begin_gap_if_due(contended_key& released, clock::time_point now) noexcept {
-        const auto streak = now - released.streak_start;
-        if (streak > longest_streak) released.streak_start = now + (std::min)(streak / streak_per_gap, longest_gap);
+    // Returns when the thread can next be the front, with fewer attempts ahead of it than the queue allows.
+    [[nodiscard]] static clock::time_point start_of_turn(const waiter& self, clock::time_point now) noexcept {
+        std::int64_t under_way = 0;
+        auto first_stall = when_notified;
+        for (const auto* const ahead : self.line->waiters) {
+            if (ahead == &self) break;
+            if (!ahead->attempt_start) return when_notified;
+            const auto stall = stall_time(*ahead);
+            if (stall <= now) continue;
+            ++under_way;
+            first_stall = (std::min)(first_stall, stall);
+        }
+        const bool has_room = under_way == 0 || under_way < self.line->vacancies;
+        return has_room ? now : first_stall;
     }
 
-    [[nodiscard]] static clock::time_point end_of_pause(const waiter& self) noexcept {
-        if (self.is_woken) return self.line->not_before;
-        if (!self.polls_since) return self.paused_at + std::max<clock::duration>(self.pause, patience);
-        const auto start = (std::max)(self.paused_at, *self.polls_since);
-        return (std::max)(start + self.pause, self.line->not_before);
+    // Returns when an attempt no longer counts, so that a dead socket or a hung shard does not stop the other threads.
+    // The limit grows with the round trip, because on a slow link every attempt would exceed it.
+    [[nodiscard]] static clock::time_point stall_time(const waiter& busy) noexcept {
+        return *busy.attempt_start + std::max<clock::duration>(milliseconds{250}, 2 * busy.line->round_trip);
     }
 
-    [[nodiscard]] static bool was_answered(const queue& line, milliseconds within, clock::time_point now) noexcept {
-        return line.last_answer && now - *line.last_answer < within;
+    // The polls for all keys together leave half of a pool to the holders, whose releases they would otherwise delay. A
+    // poll for which there is no room is put off as if its wait were a long one.
+    [[nodiscard]] std::optional<clock::time_point> try_poll(waiter& self, clock::time_point now) noexcept {
+        const auto due = (std::max)(self.next_poll, self.line->earliest_poll);
+        if (now < due) return due;
+
+        const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
+        const auto slot = std::find_if(polls_.begin(), end, [now](const auto& each) { return each.free_from <= now; });
+        if (slot == end) {
+            begin_pause(self, with_jitter(milliseconds{50}), now);
+            return self.next_poll;
+        }
+        begin_attempt(self, now);
+        *slot = {&self, stall_time(self)};
+        return std::nullopt;
+    }
+
+    // While our threads pass a lock on without a break, other processes never find it free. So the front holds back for
+    // a tenth of its time there. If it did so more than once, a thread outside the queue could starve it.
+    static void hold_back_once(queue& line, clock::time_point now) noexcept {
+        auto* const front = front_of(line);
+        if (front == nullptr || !front->front_since || front->has_held_back) return;
+        front->has_held_back = true;
+        const auto gap = std::min<clock::duration>((now - *front->front_since) / 10, milliseconds{10});
+        const bool outlasts_waking_up = gap > std::chrono::microseconds{100};
+        if (outlasts_waking_up) line.held_back_until = now + gap;
+    }
+
+    static void announce_vacancy(queue& line, clock::time_point now) noexcept {
+        line.vacancies = std::max<std::int64_t>(line.vacancies, 1);
+        line.last_release = now;
+        notify_front(line);
+    }
+
+    void end_attempt(waiter& self) noexcept {
+        self.attempt_start.reset();
+        for (auto& slot : polls_)
+            if (slot.owner == &self) slot = {};
+    }
+
+    [[nodiscard]] static waiter* front_of(const queue& line) noexcept {
+        for (auto* const each : line.waiters)
+            if (!each->attempt_start) return each;
+        return nullptr;
+    }
+
+    static void notify_front(const queue& line) noexcept {
+        if (auto* const front = front_of(line)) front->notify();
     }
 
     [[nodiscard]] std::shared_ptr<queue> find_queue(const wait_terms& own) const noexcept {
-        const auto found = keys_.find(own.keys.front());
-        if (found == keys_.end()) return nullptr;
-        for (const auto& each : found->second.queues) {
+        const auto found = queues_.find(own.keys.front());
+        if (found == queues_.end()) return nullptr;
+        for (const auto& each : found->second) {
             const auto& other = each->waiters.front()->terms;
             if (other.limit == own.limit && other.polling == own.polling && other.keys == own.keys) return each;
         }
         return nullptr;
     }
 
-    void join(waiter& self, clock::time_point now) {
+    void join(waiter& self) {
         const auto existing = find_queue(self.terms);
         const auto line = existing ? existing : std::make_shared<queue>();
         self.position = line->waiters.insert(line->waiters.end(), &self);
         self.line = line;
-        promote(*line, now);
         if (existing) return;
-        // Two threads that alternate get a new queue for each turn, so their streak would never grow. Counting it from
-        // the last multiple of longest_streak gives them a gap equally often.
-        const auto streak_start = now - now.time_since_epoch() % longest_streak;
         for (const auto& key : self.terms.keys) {
-            const auto [entry, is_new] = keys_.try_emplace(key, contended_key{{line}, streak_start});
-            if (!is_new) entry->second.queues.push_back(line);
+            const auto [entry, is_new] = queues_.try_emplace(key, std::list{line});
+            if (!is_new) entry->second.push_back(line);
         }
     }
 
     void remove_queue_of(const waiter& last) noexcept {
         for (const auto& key : last.terms.keys) {
-            const auto found = keys_.find(key);
-            if (found == keys_.end()) continue;  // join() has run out of memory.
-            found->second.queues.remove(last.line);
-            if (found->second.queues.empty()) keys_.erase(found);
+            const auto found = queues_.find(key);
+            if (found == queues_.end()) continue;  // join() has run out of memory.
+            found->second.remove(last.line);
+            if (found->second.empty()) queues_.erase(found);
         }
     }
 
-    void end_attempt(waiter& self) noexcept {
-        if (self.is_poll_in_flight) --polls_in_flight_;
-        self.is_poll_in_flight = false;
-    }
-
-    // Lets the first parked thread poll if there is room for it.
-    static void promote(queue& line, clock::time_point now) noexcept {
-        const auto is_parked = [](const waiter* each) { return !each->polls_since; };
-        const auto next = std::find_if(line.waiters.begin(), line.waiters.end(), is_parked);
-        if (next == line.waiters.end()) return;
-        const auto pollers = std::distance(line.waiters.begin(), next);
-        if (pollers >= max_pollers || pollers >= (*next)->terms.limit) return;
-        (*next)->polls_since = now;
-        (*next)->notify();
-    }
-
-    static void wake_one(queue& line, clock::time_point not_before) noexcept {
-        line.not_before = (std::max)(line.not_before, not_before);
-        for (auto* const each : line.waiters) {
-            if (!each->polls_since) return;
-            if (each->is_woken) continue;
-            each->is_woken = true;
-            return each->notify();
-        }
-    }
-
-    std::map<std::string, contended_key> keys_;
-    int polls_in_flight_ = 0;
+    // A key has several queues if its waiters have different terms, as overlapping multi_locks do.
+    std::map<std::string, std::list<std::shared_ptr<queue>>> queues_;
+    std::array<poll_slot, max_polls> polls_;
 };
 
 }  // namespace detail

@@ -32,8 +32,6 @@ public:
         return std::max<clock::duration>(pause, shortest_);
     }
 
-    [[nodiscard]] milliseconds longest_pause() const noexcept { return (std::max)(shortest_, longest_); }
-
     [[nodiscard]] bool operator==(const poll_schedule& other) const noexcept {
         return shortest_ == other.shortest_ && longest_ == other.longest_;
     }
