@@ -43,6 +43,8 @@ protected:
 
     bool attempts(thread& self) { return sleep_of(self) == 0ms; }
 
+    bool waits_for_notification(thread& self) { return policy.try_end_pause(self, now) == clock::time_point::max(); }
+
     void release(const key_list& keys = {"a"}) {
         policy.on_release_sent(keys, now);
         policy.on_release_answered(keys, now);
@@ -51,218 +53,212 @@ protected:
     static constexpr milliseconds pause{2};
     static constexpr bool acquired = true, gave_up = false;
     int max_requests = 16;
-    clock::time_point now{1h};  // A multiple of 10 ms, so that the first streak starts now.
+    clock::time_point now{1h};
     std::deque<key_list> key_lists;
     std::deque<thread> threads;
     queue_policy policy;
 };
 
-TEST_F(QueuePolicy, LetsOnlyTheFirstThreadPoll) {
-    auto &first = join(), &second = join();
-    EXPECT_EQ(sleep_of(first), pause);
-    now += pause;
-    EXPECT_TRUE(attempts(first));
-    EXPECT_FALSE(attempts(second));
-}
-
-TEST_F(QueuePolicy, PromotesThreadsInOrderAndRestartsTheirPause) {
-    auto &first = join(), &canceled = join(), &second = join(), &third = join();
-    first.is_notified = false;
-    now += 500ms;
-    policy.leave(canceled, gave_up, now);
-    EXPECT_FALSE(first.is_notified || second.is_notified);
-    policy.leave(first, acquired, now);
-    EXPECT_TRUE(second.is_notified);
-    EXPECT_EQ(sleep_of(second), pause);
-    EXPECT_FALSE(third.is_notified);
-}
-
 TEST_F(QueuePolicy, SparesANewWaitItsAttemptOnlyAfterARecentAnswer) {
     EXPECT_FALSE(policy.join_if_busy(arrive(), now));
     auto& first = join();
-    EXPECT_TRUE(policy.join_if_busy(arrive(), now + 19ms));
-    EXPECT_FALSE(policy.join_if_busy(arrive(), now + 20ms));
-    policy.on_failure(first);
+    now += 19ms;
+    EXPECT_TRUE(policy.join_if_busy(arrive(), now));
+    now += 1ms;
     EXPECT_FALSE(policy.join_if_busy(arrive(), now));
-    now += 1s;
+
     release();
     EXPECT_TRUE(policy.join_if_busy(arrive(), now));
+    ASSERT_TRUE(attempts(first));
+    policy.on_failure(first);
+    EXPECT_FALSE(policy.join_if_busy(arrive(), now));
 }
 
 TEST_F(QueuePolicy, ForgetsAQueueWithItsLastThread) {
-    policy.leave(join({"a", "b"}), acquired, now);
-    release({"a", "b"});
-    EXPECT_FALSE(policy.join_if_busy(arrive({"a", "b"}), now));
+    policy.leave(join(), gave_up, now);
+    EXPECT_FALSE(policy.join_if_busy(arrive(), now));
 }
 
 TEST_F(QueuePolicy, SeparatesThreadsThatCannotPollForEachOther) {
     join();
-    const std::array others{&join({"b"}), &join({"a", "b"}), &join({"a"}, 2), &join({"a"}, 1, 5s)};
+    EXPECT_FALSE(policy.join_if_busy(arrive({"b"}), now));
+    EXPECT_FALSE(policy.join_if_busy(arrive({"a", "b"}), now));
+    EXPECT_FALSE(policy.join_if_busy(arrive({"a"}, 2), now));
+    EXPECT_FALSE(policy.join_if_busy(arrive({"a"}, 1, 1s), now));
+}
+
+TEST_F(QueuePolicy, LetsOnlyTheFrontPoll) {
+    auto &first = join(), &second = join();
+    EXPECT_EQ(sleep_of(first), pause);
     now += pause;
-    for (auto* const each : others)
-        EXPECT_TRUE(attempts(*each));
+    EXPECT_TRUE(waits_for_notification(second));
+    EXPECT_TRUE(attempts(first));
+    EXPECT_FALSE(attempts(second));
+    find_busy(first);
+    EXPECT_TRUE(waits_for_notification(second));
 }
 
-TEST_F(QueuePolicy, LetsAsManyThreadsPollAsThereArePermitsUpToEight) {
-    for (const int limit : {3, 100}) {
-        int pollers = 0;
-        for (int i = 0; i < 20; ++i)
-            pollers += sleep_of(join({"a"}, limit)) == pause ? 1 : 0;
-        EXPECT_EQ(pollers, std::min(limit, 8));
-    }
-}
-
-TEST_F(QueuePolicy, WakesTheNextThreadAfterAGrantOnlyForASemaphore) {
-    for (const int limit : {1, 2}) {
-        auto &first = join({"a"}, limit), &second = join({"a"}, limit);
-        policy.leave(first, acquired, now);
-        EXPECT_EQ(attempts(second), limit > 1);
-    }
-}
-
-TEST_F(QueuePolicy, WakesTheFirstThreadWhenAReleaseIsSentAndWhenItIsAnswered) {
-    auto &first = join(), &second = join(), &unrelated = join({"b"});
+TEST_F(QueuePolicy, WakesTheFrontWhenAReleaseIsSentAndWhenItIsAnswered) {
+    auto &first = join(), &second = join();
     policy.on_release_sent({"a"}, now);
     EXPECT_TRUE(first.is_notified);
-    EXPECT_TRUE(attempts(first));
-    policy.on_release_answered({"a"}, now);
-    find_busy(first);  // Its attempt has overtaken the release.
-    EXPECT_TRUE(attempts(first));
+    EXPECT_FALSE(second.is_notified);
+    now += 1ms;
+    ASSERT_TRUE(attempts(first));
     find_busy(first);
-    EXPECT_FALSE(attempts(first));
-    EXPECT_FALSE(second.is_notified || unrelated.is_notified);
+    ASSERT_FALSE(attempts(first));
+
+    policy.on_release_answered({"a"}, now);
+    EXPECT_TRUE(first.is_notified);
+    EXPECT_TRUE(attempts(first));
 }
 
-TEST_F(QueuePolicy, WakesTheNextThreadIfTheFirstGivesUp) {
+TEST_F(QueuePolicy, RepeatsAnAttemptThatMayHaveOvertakenARelease) {
+    auto& first = join();
+    now += pause;
+    ASSERT_TRUE(attempts(first));
+    now += 1ms;
+    release();
+    find_busy(first);
+    EXPECT_TRUE(attempts(first));
+}
+
+TEST_F(QueuePolicy, PassesAWakeUpOnIfTheFrontGivesUp) {
     auto &first = join(), &second = join();
+    release();
     policy.leave(first, gave_up, now);
+    EXPECT_TRUE(second.is_notified);
     EXPECT_TRUE(attempts(second));
 }
 
-TEST_F(QueuePolicy, GivesTheQueuesOfAKeyAHeadStartInRotation) {
-    const std::array overlapping{&join({"a", "hot"}), &join({"b", "hot"}), &join({"hot"})};
-    for (auto* const expected : overlapping) {
-        policy.on_release_sent({"c", "hot"}, now);
-        for (auto* const each : overlapping)
-            EXPECT_EQ(attempts(*each), each == expected);
-        policy.on_release_answered({"c", "hot"}, now);
-        for (auto* const each : overlapping) {
-            EXPECT_TRUE(attempts(*each));
-            find_busy(*each);
-        }
-    }
+TEST_F(QueuePolicy, WakesTheQueuesOfAKeyInRotation) {
+    auto &first = join(), &second = join({"b", "a"});
+    release();
+    EXPECT_TRUE(attempts(first));
+    EXPECT_FALSE(attempts(second));
+    release();
+    EXPECT_TRUE(attempts(second));
 }
 
-TEST_F(QueuePolicy, WakesAtMostEightQueuesOfAKey) {
-    for (int i = 0; i < 20; ++i)
-        join({std::to_string(i), "hot"});
-    release({"hot"});
-    EXPECT_EQ(std::ranges::count_if(threads, [&](thread& each) { return attempts(each); }), 8);
-}
-
-TEST_F(QueuePolicy, LeavesAGapOfATenthOfEachStreak) {
-    auto& first = join();
-    const auto gap_after = [&](milliseconds streak) {
-        now += streak;
-        release();
-        const auto gap = sleep_of(first);
-        now += gap;
-        EXPECT_TRUE(gap == 0ms || attempts(first));
-        find_busy(first);
-        return gap;
-    };
-    EXPECT_EQ(gap_after(10ms), 0ms);
-    EXPECT_EQ(gap_after(10ms), 2ms);
-    EXPECT_EQ(gap_after(1ms), 0ms);
-    EXPECT_EQ(gap_after(5s), 10ms);
-}
-
-TEST_F(QueuePolicy, LeavesGapsBetweenTwoThreadsThatAlternate) {
-    clock::duration gaps{};
-    for (int turn = 0; turn < 100; ++turn) {
-        auto& next = join();
-        now += 3ms;
-        release();
-        const auto gap = sleep_of(next);
-        gaps += gap;
-        now += gap;
-        policy.leave(next, acquired, now);
-    }
-    EXPECT_GE(gaps, 20ms);
-    EXPECT_LE(gaps, 45ms);
-}
-
-TEST_F(QueuePolicy, LetsAParkedThreadTryOnlyAfterAFailureOrASecondWithoutAnAnswer) {
-    auto &first = join(), &parked = join();
-    EXPECT_EQ(sleep_of(parked), 1s);
-    now += 1s;
-    find_busy(first);
-    EXPECT_EQ(sleep_of(parked), 1s);
-    now += 1s;
-    EXPECT_TRUE(attempts(parked));
-    find_busy(parked);
-    now += 1s;
-    find_busy(first);
-    policy.on_failure(first);
-    EXPECT_TRUE(attempts(parked));
-}
-
-TEST_F(QueuePolicy, KeepsThreadsParkedBehindOneThatPollsRarely) {
-    join({"a"}, 1, 5s);
-    auto& parked = join({"a"}, 1, 5s);
-    now += 5s;
-    EXPECT_FALSE(attempts(parked));
-    now += 5s;
-    EXPECT_TRUE(attempts(parked));
-}
-
-TEST_F(QueuePolicy, ForgetsTheBackoffOfAParkedThreadAfterAnOutage) {
-    auto &first = join(), &parked = join();
-    queue_policy::begin_pause(parked, 1s, now);
-    now += 1s;
-    find_busy(first);
-    EXPECT_FALSE(attempts(parked));
+TEST_F(QueuePolicy, PausesAfterTheGrantOfALock) {
+    auto &first = join(), &second = join();
+    now += pause;
+    ASSERT_TRUE(attempts(first));
     policy.leave(first, acquired, now);
-    EXPECT_LE(sleep_of(parked), 2ms);
-}
-
-TEST_F(QueuePolicy, DoesNotCountAWokenAttemptAsAPoll) {
-    max_requests = 1;
-    auto &hot = join({"a"}), &other = join({"b"});
-    release({"a"});
-    EXPECT_TRUE(attempts(hot));
-    now += pause;
-    EXPECT_TRUE(attempts(other));
-}
-
-TEST_F(QueuePolicy, LeavesHalfOfTheContextsToTheHolders) {
-    for (const auto& [contexts, expected] : {std::pair{1, 1}, {4, 2}, {16, 8}, {100, 8}}) {
-        max_requests = contexts;
-        threads.clear();
-        policy = {};
-        for (int i = 0; i < 20; ++i)
-            join({std::to_string(i)});
-        now += pause;
-        EXPECT_EQ(std::ranges::count_if(threads, [&](thread& each) { return attempts(each); }), expected);
-    }
-}
-
-TEST_F(QueuePolicy, PostponesAPollUntilAnotherHasEndedOrItIsWokenOrOverdue) {
-    max_requests = 1;
-    auto &hanging = join({"a"}), &postponed = join({"b"}), &woken = join({"c"}), &overdue = join({"d"});
-    now += pause;
-    EXPECT_TRUE(attempts(hanging));
-    EXPECT_THAT(sleep_of(postponed), AllOf(::testing::Ge(25ms), ::testing::Le(50ms)));
-    release({"c"});
-    EXPECT_TRUE(attempts(woken));
-    policy.leave(woken, acquired, now);
-
+    EXPECT_FALSE(attempts(second));
     now += 50ms;
-    policy.on_failure(hanging);
-    EXPECT_TRUE(attempts(postponed));
-    EXPECT_FALSE(attempts(overdue));
+    EXPECT_TRUE(attempts(second));
+}
+
+TEST_F(QueuePolicy, AllowsOneMoreAttemptForEachPermitUntilTheSemaphoreIsFull) {
+    auto &first = join({"a"}, 9), &second = join({"a"}, 9), &third = join({"a"}, 9), &fourth = join({"a"}, 9);
+    release();
+    now += 1ms;
+    ASSERT_TRUE(attempts(first));
+    EXPECT_FALSE(attempts(second));
+
+    policy.leave(first, acquired, now);
+    ASSERT_TRUE(attempts(second));
+    ASSERT_TRUE(attempts(third));
+    EXPECT_FALSE(attempts(fourth));
+
+    find_busy(second);
+    find_busy(third);
+    EXPECT_EQ(sleep_of(second), pause);
+    now += pause;
+    EXPECT_TRUE(attempts(second));
+    EXPECT_FALSE(attempts(third));
+}
+
+TEST_F(QueuePolicy, LetsOneMoreThreadTryForEachAttemptThatStalls) {
+    auto &first = join(), &second = join(), &third = join();
+    now += pause;
+    ASSERT_TRUE(attempts(first));
+    EXPECT_TRUE(second.is_notified);
+    EXPECT_EQ(sleep_of(second), 250ms);
+    now += 250ms;
+    EXPECT_TRUE(attempts(second));
+    EXPECT_EQ(sleep_of(third), 250ms);
+}
+
+TEST_F(QueuePolicy, GivesAnAttemptTwoRoundTripsOnASlowLink) {
+    auto &first = join(), &second = join();
+    now += pause;
+    ASSERT_TRUE(attempts(first));
+    now += 600ms;
+    find_busy(first);
+    now += pause;
+    ASSERT_TRUE(attempts(first));
+    EXPECT_EQ(sleep_of(second), 1200ms);
+}
+
+TEST_F(QueuePolicy, OvertakesAnAttemptThatStallsAtItsDeadline) {
+    auto &first = join(), &second = join();
+    queue_policy::begin_attempt(first, now);
+    EXPECT_TRUE(second.is_notified);
+    EXPECT_EQ(sleep_of(second), 250ms);
+}
+
+TEST_F(QueuePolicy, HoldsBackOnceForATenthOfTheTimeAtTheFront) {
+    auto& first = join();
+    ASSERT_FALSE(attempts(first));
+    now += 30ms;
+    release();
+    EXPECT_EQ(sleep_of(first), 3ms);
+    now += 3ms;
+    ASSERT_TRUE(attempts(first));
+    find_busy(first);
+    release();
+    EXPECT_TRUE(attempts(first));
+}
+
+TEST_F(QueuePolicy, HoldsBackForAtMostTenMilliseconds) {
+    auto& first = join();
+    ASSERT_FALSE(attempts(first));
     now += 1s;
-    EXPECT_TRUE(attempts(overdue));
+    release();
+    EXPECT_EQ(sleep_of(first), 10ms);
+}
+
+TEST_F(QueuePolicy, LimitsThePollsToEightAndToHalfOfTheContexts) {
+    const auto count_polls = [this](int contexts) {
+        policy = {};
+        max_requests = contexts;
+        int polls = 0;
+        for (int key = 0; key < 20; ++key) {
+            auto& self = join({std::to_string(key)});
+            now += pause;
+            polls += attempts(self) ? 1 : 0;
+        }
+        return polls;
+    };
+    EXPECT_EQ(count_polls(1), 1);
+    EXPECT_EQ(count_polls(6), 3);
+    EXPECT_EQ(count_polls(64), 8);
+}
+
+TEST_F(QueuePolicy, PostponesAPollUntilAnotherHasEndedOrStalled) {
+    max_requests = 2;
+    auto &first = join({"a"}), &second = join({"b"});
+    now += pause;
+    ASSERT_TRUE(attempts(first));
+    ASSERT_FALSE(attempts(second));
+
+    find_busy(first);
+    now += 100ms;
+    ASSERT_TRUE(attempts(second));
+    ASSERT_FALSE(attempts(first));
+    now += 250ms;
+    EXPECT_TRUE(attempts(first));
+}
+
+TEST_F(QueuePolicy, DoesNotCountAnAttemptAfterAReleaseAsAPoll) {
+    max_requests = 2;
+    auto &polling = join({"a"}), &woken = join({"b"});
+    now += pause;
+    ASSERT_TRUE(attempts(polling));
+    release({"b"});
+    EXPECT_TRUE(attempts(woken));
 }
 
 }  // namespace
