@@ -61,10 +61,6 @@ return 1
             .succeeded();
     }
 
-    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& owner) const override {
-        return store().send_extension(owner);
-    }
-
     std::int64_t count_holders() const override {
         constexpr std::string_view count_permits = R"lua(
 local time = redis.call('TIME')

@@ -52,9 +52,6 @@ protected:
 private:
     std::int64_t max_holders() const noexcept override { return limit_; }
 
-    // The book's semaphores rank an owner token after adding it, so a resent request has the result of the first.
-    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
-
     /// Counts the permits that have not expired.
     virtual std::int64_t count_holders() const = 0;
 

@@ -70,6 +70,9 @@ private:
         return false;
     }
 
+    // A resent request gets the rank of its first execution, so it hides no grant.
+    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
+
     std::int64_t count_holders() const override {
         return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
     }

@@ -69,19 +69,19 @@ private:
 
     // Releasing the helper lock may use up the permit's lease, so the attempt gets a second chance.
     guard attempt(detail::lock_wait* wait) const override {
-        const bool may_wait = wait == nullptr;
-        guard permit = poll_for_lock(may_wait);
+        const bool is_only_attempt = wait == nullptr;
+        guard permit = poll_for_lock(is_only_attempt);
         if (is_expired(permit)) {
             permit.release();
-            permit = poll_for_lock(may_wait);
+            permit = poll_for_lock(is_only_attempt);
         }
         require_unexpired(permit);
         return permit;
     }
 
     // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
-    guard poll_for_lock(bool may_wait) const {
-        const auto deadline = detail::deadline_after(may_wait ? lock_wait_ : milliseconds::zero());
+    guard poll_for_lock(bool is_only_attempt) const {
+        const auto deadline = detail::deadline_after(is_only_attempt ? lock_wait_ : milliseconds::zero());
         detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
             auto outcome = attempt_under_lock();
@@ -113,6 +113,9 @@ private:
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return permits_.try_claim(redis, owner);
     }
+
+    // A resent request gets the rank of its first execution, so it hides no grant.
+    bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
 
     std::int64_t count_holders() const override { return permits_.count_holders(); }
 

@@ -101,6 +101,7 @@ public:
     /// because a fixed number would be either a stampede or too few.
     void leave(waiter& self, bool has_acquired, clock::time_point now) noexcept {
         auto& line = *self.line;
+        if (has_acquired && self.attempt_start) line.round_trip = now - *self.attempt_start;
         end_attempt(self);
         line.waiters.erase(self.position);
         if (line.waiters.empty()) return remove_queue_of(self);
@@ -144,7 +145,7 @@ private:
         std::list<waiter*> waiters;
         std::int64_t vacancies = 0;  // How many attempts are expected to succeed. With none, the front polls.
         std::optional<clock::time_point> last_answer;  // Empty after a failure.
-        clock::duration round_trip{};                  // That of the last attempt which has found the lock busy.
+        clock::duration round_trip{};                  // That of the last attempt that was answered.
         clock::time_point last_release = long_ago;
         clock::time_point earliest_poll = long_ago;  // A poll right after our own grant would be wasted.
         clock::time_point held_back_until = long_ago;
