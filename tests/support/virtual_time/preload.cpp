@@ -35,7 +35,6 @@ int virtual_usleep(useconds_t) __asm__("usleep");
 int virtual_clockwait(pthread_cond_t*, pthread_mutex_t*, clockid_t, const timespec*) __asm__("pthread_cond_clockwait");
 int virtual_timedwait(pthread_cond_t*, pthread_mutex_t*, const timespec*) __asm__("pthread_cond_timedwait");
 long virtual_syscall(long, long, long, long, long, long, long) __asm__("syscall");
-int virtual_timerfd_create(int, int) __asm__("timerfd_create");
 FILE* virtual_fopen64(const char*, const char*) __asm__("fopen64");
 
 namespace {
@@ -235,12 +234,6 @@ long virtual_syscall(long number, long word, long flags, long value, long timeou
     });
     if (result < 0 && (errno == EINTR || errno == ETIMEDOUT)) errno = clock->now() >= deadline ? ETIMEDOUT : EINTR;
     return result;
-}
-
-// A timerfd would run in real time. Without one, Asio falls back to the timeout of epoll_wait().
-int virtual_timerfd_create(int, int) {
-    errno = ENOSYS;
-    return -1;
 }
 
 // Valkey 9.1 reads the CPU's timestamp counter, which runs in real time, if this file says that it is reliable.
