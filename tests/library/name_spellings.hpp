@@ -26,6 +26,8 @@ void expect_only_one_name_to_compile(const connection& redis, Rest... rest) {
     EXPECT_FALSE(ACCEPTS_NAMES({"alice", "bob"}));
     EXPECT_FALSE(ACCEPTS_NAMES({{"alice", "bob"}}));
     EXPECT_FALSE(ACCEPTS_NAMES({first_name, second_name}));
+    EXPECT_FALSE(ACCEPTS_NAMES({0, 1}));
+    EXPECT_FALSE(ACCEPTS_NAMES({nullptr, 1}));
     EXPECT_FALSE(ACCEPTS_NAMES({"stock", order_id}));
     EXPECT_FALSE(ACCEPTS_NAMES({order_id, "stock"}));
 
@@ -52,6 +54,8 @@ void expect_all_listed_names_to_be_locked(const connection& redis, raw_client& r
     EXPECT_FALSE(ACCEPTS_NAMES({order_id, "stock"}));
     EXPECT_FALSE(ACCEPTS_NAMES({"stock", order_id}));
     EXPECT_FALSE(ACCEPTS_NAMES({{first_name, order_id}}));
+    EXPECT_FALSE(ACCEPTS_NAMES({0, 1}));
+    EXPECT_FALSE(ACCEPTS_NAMES({nullptr, 1}));
     EXPECT_FALSE(ACCEPTS_NAMES({{"alice", "bob"}, {"carol", "dave"}}));
     EXPECT_FALSE(ACCEPTS_NAMES({"alice", {"bob", "carol"}}));
 

@@ -37,7 +37,8 @@ struct lock_name : std::string_view {
     lock_name(String&& name) : std::string_view(view_of(std::forward<String>(name))) {}
 
     /// A pointer and a length remain one name, as for any string, but nobody needs to give the length of a literal.
-    template <class Data, class = std::enable_if_t<std::is_convertible_v<Data, const char*> && !is_literal<Data>>>
+    template <class Data, class = std::enable_if_t<std::is_convertible_v<Data, const char*> && !is_literal<Data> &&
+                                                   !std::is_null_pointer_v<std::decay_t<Data>>>>
     lock_name(Data&& data, std::size_t size) : std::string_view(data, size) {}
 
 private:
@@ -74,7 +75,9 @@ struct lock_names : std::vector<std::string> {
               class = std::enable_if_t<std::is_constructible_v<std::string, decltype(*std::declval<Iterator>())>>>
     lock_names(Iterator first, Iterator last) : vector(first, last) {}
 
-    lock_names(const std::string* first, std::size_t count) : vector(first, first + count) {}
+    /// The pointer is deduced, because the 0 in {0, 1} would convert to a null one.
+    template <class String, class = std::enable_if_t<std::is_same_v<String, std::string>>>
+    lock_names(const String* first, std::size_t count) : vector(first, first + count) {}
 
     template <class Range,
               std::enable_if_t<is_range_of_names<Range> && !std::is_convertible_v<const Range&, vector>, int> = 0>
