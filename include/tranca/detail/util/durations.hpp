@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <tranca/detail/util/real_kind.hpp>
 #include <tranca/error.hpp>
 #include <tranca/time.hpp>
 
@@ -27,8 +28,10 @@ void require_positive(milliseconds value, std::string_view option);
 template <class Rep, class Period>
 [[nodiscard]] constexpr milliseconds ceil_milliseconds(std::chrono::duration<Rep, Period> value) {
     if constexpr (std::is_floating_point_v<Rep>) {
-        const bool is_number = value.count() < Rep{} || value.count() >= Rep{};
-        if (!is_number) throw error(errc::invalid_argument, "a duration is not a number");
+        const auto kind = classify_real(static_cast<long double>(value.count()));
+        if (kind == real_kind::not_a_number) throw error(errc::invalid_argument, "a duration is not a number");
+        if (kind == real_kind::positive_infinity) return (milliseconds::max)();
+        if (kind == real_kind::negative_infinity) return (milliseconds::min)();
     }
     // The range is checked in floating point, so that neither the comparison nor the cast below can overflow.
     using wide = std::chrono::duration<long double, std::milli>;

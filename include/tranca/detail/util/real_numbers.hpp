@@ -17,6 +17,7 @@
 #include <sstream>
 #endif
 
+#include <tranca/detail/util/real_kind.hpp>
 #include <tranca/error.hpp>
 
 namespace tranca {
@@ -83,8 +84,11 @@ template <class Real>
 /// Returns the shortest string without an exponent that reads back exactly, so that INCRBY accepts a whole number.
 template <class Real>
 [[nodiscard]] std::string format_real(Real value) {
-    if (std::isnan(value)) throw error(errc::invalid_argument, "an argument of a command is not a number (NaN)");
-    if (std::isinf(value)) return value < 0 ? "-inf" : "inf";
+    const auto kind = classify_real(static_cast<long double>(value));
+    if (kind == real_kind::not_a_number)
+        throw error(errc::invalid_argument, "an argument of a command is not a number (NaN)");
+    if (kind == real_kind::positive_infinity) return "inf";
+    if (kind == real_kind::negative_infinity) return "-inf";
     if (std::fpclassify(value) == FP_ZERO) return "0";  // INCRBY would reject "-0".
     return format_finite(value);
 }
