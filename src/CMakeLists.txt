@@ -5,6 +5,7 @@ add_library(tranca::header_only ALIAS tranca_header_only)
 set_target_properties(tranca_header_only PROPERTIES EXPORT_NAME header_only)
 target_compile_features(tranca_header_only INTERFACE cxx_std_17)
 target_link_libraries(tranca_header_only INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
+target_link_libraries(tranca_header_only INTERFACE ${CMAKE_DL_LIBS}) # Before glibc 2.34, dladdr() is in libdl.
 tranca_include_directory(tranca_header_only)
 if(TRANCA_HAS_TLS)
   target_link_libraries(tranca_header_only INTERFACE Hiredis::ssl OpenSSL::SSL OpenSSL::Crypto)

@@ -20,12 +20,13 @@ TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> l
 
 // If this thread holds the lock, its turn does not end, so that no waiter starts to work during exit().
 TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* adapter) noexcept {
+    const bool may_be_exiting = os::may_be_destroyed_by_exit(adapter);  // Takes the loader's lock, so not under ours.
     auto& shared = state->turns_.get();
     renewing_guard released_on_return;
     std::unique_lock lock{shared.mutex};
     const bool is_own_turn = shared.owner == std::this_thread::get_id();
     const bool is_foreign_turn = !is_own_turn && shared.owner != std::thread::id{};
-    const bool is_in_use = is_foreign_turn || shared.ended.has_waiters() || os::may_be_destroyed_by_exit(adapter);
+    const bool is_in_use = is_foreign_turn || shared.ended.has_waiters() || may_be_exiting;
     shared.is_disposed = true;
     if (is_own_turn) released_on_return = std::move(shared.held);
     if (!shared.held.empty()) shared.held.renewer_->stop_renewing();

@@ -4,7 +4,10 @@
 
 #ifdef _WIN32
 #include <winsock2.h>  // This includes <windows.h>, and must come first.
-#elif defined(__linux__)
+#else
+#include <dlfcn.h>
+#endif
+#ifdef __linux__
 #include <sys/syscall.h>
 #include <unistd.h>
 #endif
@@ -49,7 +52,11 @@ struct exit_watcher {
 
 TRANCA_INLINE void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watcher watcher; }
 
-TRANCA_INLINE bool may_be_destroyed_by_exit(const void* /*object*/) noexcept { return is_exiting; }
+// Nothing announces an exit() on another thread, but an address inside a loaded module has static storage.
+TRANCA_INLINE bool may_be_destroyed_by_exit(const void* object) noexcept {
+    Dl_info module{};
+    return is_exiting || ::dladdr(object, &module) != 0;
+}
 
 #endif
 
