@@ -97,6 +97,22 @@ TEST_F(Connection, ExplainsAPortThatExpectsTls) {
     EXPECT_THAT(error_of([&] { proxied.connect(); }).what(), Not(HasSubstr("TLS")));
 }
 
+TEST_F(Connection, DoesNotSuggestTlsOnceItHasWorked) {
+    fake_server gateway{always("+PONG\r\n")};
+    const connection client{gateway.url()};
+    client.connect();
+    gateway.reply_with(always("", ending::close));
+    for (const char* const context : {"the old context", "a new context"})
+        EXPECT_THAT(error_of([&] { client.connect(); }).what(), Not(HasSubstr("TLS"))) << context;
+}
+
+TEST_F(Connection, NamesTheCommandThatFailedInATransaction) {
+    const auto failed = error_of([&] { redis.transaction({{"SET", "a", "x"}, {"INCR", "a"}, {"PING"}}); });
+    EXPECT_THAT(failed.what(), HasSubstr("(running INCR at index 1)"));
+    const auto rejected = error_of([&] { redis.transaction({{"PING"}, {"PING"}, {"GET"}}); });
+    EXPECT_THAT(rejected.what(), HasSubstr("(running GET at index 2)"));
+}
+
 TEST_F(Connection, ExplainsTheAddressOfASentinel) {
     for (const auto* const rejection :
          {"ERR unknown command 'EVAL', with args beginning with: ", "ERR unknown command `EVAL`"}) {

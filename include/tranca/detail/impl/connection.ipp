@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include <tranca/detail/protocol/failed_command.hpp>
 #include <tranca/detail/session/owned_pool.hpp>
 
 namespace tranca {
@@ -37,6 +38,15 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
             cause.in_doubt() ? effect::in_doubt : effect::none};
 }
 
+/// Names only the command that has failed.
+[[nodiscard]] inline error with_name_of_failed(const std::vector<command_words>& commands, std::size_t index,
+                                               const error& cause) {
+    if (index >= commands.size()) return with_names_of(commands, cause);  // EXEC has returned too many replies.
+    const auto name = printable(commands[index].front()) + " at index " + std::to_string(index);
+    return {cause.reason(), without_values(cause, commands) + " (running " + name + ")",
+            cause.in_doubt() ? effect::in_doubt : effect::none};
+}
+
 }  // namespace detail
 
 TRANCA_INLINE connection::connection(const connection_options& options)
@@ -64,9 +74,20 @@ TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) con
 
 TRANCA_INLINE reply connection::transaction(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
+    std::optional<std::size_t> failed_index;  // The recovery layer throws a plain error, without the index.
+    const auto send = [&] {
+        failed_index.reset();
+        try {
+            return state_->redis->transaction(words);
+        } catch (const detail::failed_command& failure) {
+            failed_index = failure.index;
+            throw;
+        }
+    };
     try {
-        return run([&] { return state_->redis->transaction(words); });
+        return run(send);
     } catch (const error& failure) {
+        if (failed_index) throw detail::with_name_of_failed(words, *failed_index, failure);
         throw detail::with_names_of(words, failure);
     }
 }

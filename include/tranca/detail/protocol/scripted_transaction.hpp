@@ -11,6 +11,7 @@
 
 #include <tranca/detail/protocol/command_arguments.hpp>
 #include <tranca/detail/protocol/error_reply.hpp>
+#include <tranca/detail/protocol/failed_command.hpp>
 #include <tranca/error.hpp>
 #include <tranca/reply.hpp>
 
@@ -127,10 +128,11 @@ inline void require_all_succeeded(const reply& replies, const std::vector<comman
     const auto reason = classify_error_reply(message);
     // A proxy cannot have caused this error, and a partly applied transaction must not invite a retry.
     const bool must_be_final = reason == errc::unavailable || (index > 0 && !is_permanent(reason));
-    throw error(must_be_final ? errc::server : reason,
-                "the command at index " + std::to_string(index) + " (" + printable(commands[index].front(), 30) +
-                    ") failed: " + printable(message, 500),
-                index == 0 ? effect::none : effect::in_doubt);
+    const error failure(must_be_final ? errc::server : reason,
+                        "the command at index " + std::to_string(index) + " (" +
+                            printable(commands[index].front(), 30) + ") failed: " + printable(message, 500),
+                        index == 0 ? effect::none : effect::in_doubt);
+    throw failed_command(failure, index);
 }
 
 }  // namespace detail

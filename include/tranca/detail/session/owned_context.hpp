@@ -114,12 +114,13 @@ public:
     /// @param secure What starts TLS, if the options ask for that.
     /// @param previous The address of the previous context, or an empty one to start afresh.
     /// @param is_addition Whether other contexts are open, so that this one has to use their address.
+    /// @param has_worked Whether an earlier context has had a reply, which shows that the port does not expect TLS.
     owned_context(const connection_options& options, const tls_connector& secure, const os::numeric_address& previous,
-                  bool is_addition)
+                  bool is_addition, bool has_worked)
         : timeout_(options.command_timeout),
           path_(options.tls ? write_path::hiredis : write_path::socket),
           uses_tls_(options.tls.has_value()),
-          may_need_tls_(!options.tls && options.unix_socket.empty() && !is_addition) {
+          may_need_tls_(!options.tls && options.unix_socket.empty() && !is_addition && !has_worked) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
         else if (is_addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cassert>
 #include <deque>
 #include <functional>
@@ -29,8 +30,8 @@ public:
         : owned_pool(options.max_connections, options.command_timeout) {
         hiredis::validate(options);
         const auto secure = options.tls ? hiredis::make_tls_connector(options, hiredis::server_of(options)) : nullptr;
-        open_ = [options, secure](const os::numeric_address& previous, bool is_addition) {
-            return hiredis::owned_context{options, secure, previous, is_addition};
+        open_ = [this, options, secure](const os::numeric_address& previous, bool is_addition) {
+            return hiredis::owned_context{options, secure, previous, is_addition, has_worked_};
         };
     }
 
@@ -46,7 +47,10 @@ public:
             request use{state_.get()};
             const bool is_reused = lend(use);
             use.is_closed = is_reused && use.context->may_be_closed();
-            if (!use.is_closed) return use.context->run(commands, undo);
+            if (use.is_closed) continue;
+            auto replies = use.context->run(commands, undo);
+            has_worked_ = true;
+            return replies;
         }
     }
 
@@ -207,6 +211,7 @@ private:
     std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
     const int max_size_;
     const milliseconds initial_timeout_;
+    std::atomic<bool> has_worked_{false};
     process_local<state> state_;
 };
 

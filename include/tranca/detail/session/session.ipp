@@ -3,6 +3,7 @@
 #include <tranca/detail/session/session.hpp>
 
 #include <tranca/detail/protocol/array_limits.hpp>
+#include <tranca/detail/protocol/failed_command.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 #include <tranca/detail/system/process_identity.hpp>
 
@@ -36,8 +37,13 @@ TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, co
     commands.insert(commands.begin(), command_words{"MULTI"});
     commands.push_back(command_words{"EXEC"});
     const auto replies = pipeline(commands, undo);
-    for (const auto& each : replies)
-        if (each.is_error()) throw application_error(each.text(), has_partly_run(replies));
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+        if (!replies[i].is_error()) continue;
+        const bool is_multi_or_exec = i == 0 || i + 1 == replies.size();
+        const auto failure = application_error(replies[i].text(), has_partly_run(replies));
+        if (is_multi_or_exec) throw error(failure);
+        throw failed_command(failure, i - 1);
+    }
 
     const auto& results = replies.back();
     if (results.is_nil()) throw error(errc::try_again, "a key that this context was watching has changed");
@@ -45,7 +51,7 @@ TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, co
         if (!results[i].is_error()) continue;
         const auto cause = error_from_reply(results[i].text(), has_script(commands));
         const auto failure = for_application(cause, {});  // No proxy has caused it.
-        throw with_effect(failure, effect::in_doubt);
+        throw failed_command(with_effect(failure, effect::in_doubt), i);
     }
     return results;
 }
