@@ -37,8 +37,11 @@ class counting_semaphore;
 /// another, which only the timed functions bound. Like std::mutex, the adapter is not reentrant and cannot be copied or
 /// moved.
 ///
-/// Because leases are renewed, **nested guards in opposite orders deadlock forever**. One std::scoped_lock over all the
-/// adapters avoids that, but under contention it is many times slower than a multi_lock.
+/// Because leases are renewed, **nested guards in opposite orders deadlock forever**. Use a multi_lock, or always lock
+/// the adapters in the same order. One std::scoped_lock over several contended adapters can nearly livelock.
+///
+/// The adapter leaves no gap between its turns, so threads that lock it in a loop must pause, or they can starve other
+/// processes.
 ///
 /// An event handler must not wait for the adapter that it is told about, whose thread may still have its turn.
 ///
