@@ -327,37 +327,37 @@ int main() try {
         redis.command("FLUSHALL");
     };
 
-    std::cout << "1. A is killed while it holds the lock. B tries one second later.\n";
+    std::cout << "A is killed while it holds the lock. B tries one second later.\n";
     const naive_lock naive{redis, "demo"};
     const timeout_lock short_timeout{redis, "demo", {.ttl = short_ttl}};
     const timeout_lock long_timeout{redis, "demo", {.ttl = long_ttl}};
     show("naive_lock", crash_while_holding(redis, naive, naive));
     show("timeout_lock", crash_while_holding(redis, short_timeout, long_timeout));
 
-    std::cout << "2. A is killed after the first command of its acquire.\n";
+    std::cout << "A is killed after the first command of its acquire.\n";
     const px_lock long_px{redis, "demo", {.ttl = long_ttl}};
     show("timeout_lock", crash_after_first_command(redis, long_timeout));
     show("px_lock", crash_after_first_command(redis, long_px));
 
-    std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
+    std::cout << "A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
     show("px_lock", pause_before_writing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
     show("fenced_lock",
          pause_before_writing(redis, fenced_lock{redis, "demo", {short_ttl}}, fenced_lock{redis, "demo", {long_ttl}}));
 
-    std::cout << "4. A and B lock two accounts in opposite order, and each makes a transfer.\n";
+    std::cout << "A and B lock two accounts in opposite order, and each makes a transfer.\n";
     show("two px_locks", transfer_under_px_locks(redis));
     show("multi_lock", transfer_under_multi_lock(redis));
 
-    std::cout << "5. A always holds one of two accounts, and alternates between them. B tries 100 times.\n";
+    std::cout << "A always holds one of two accounts, and alternates between them. B tries 100 times.\n";
     show("multi_lock", overlap_single_locks(redis, multi_lock{redis, {"alice", "bob"}, {long_ttl}}));
     show("px_lock", overlap_single_locks(redis, px_lock{redis, "alice", {long_ttl}}));
 
-    std::cout << "6. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
+    std::cout << "A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", skewed_clock<clock_semaphore>(redis, -10ms));
     show("fair_semaphore", skewed_clock<fair_semaphore>(redis, -10ms));
 
-    std::cout << "7. A and B race for the last permit. B overtakes A between two commands.\n";
+    std::cout << "A and B race for the last permit. B overtakes A between two commands.\n";
     const auto enter_fair = [&] {
         return fair_semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
@@ -370,15 +370,15 @@ int main() try {
     show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
     show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
-    std::cout << "8. A is killed while it acquires one of five permits. Then B tries.\n";
+    std::cout << "A is killed while it acquires one of five permits. Then B tries.\n";
     show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{redis, "demo", 5, {long_ttl}, {long_ttl}}));
     show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{redis, "demo", 5, {long_ttl}}));
 
-    std::cout << "9. A holds the only permit. B tries with a clock that is fast by more than the TTL.\n";
+    std::cout << "A holds the only permit. B tries with a clock that is fast by more than the TTL.\n";
     show("guarded_semaphore", skewed_clock<guarded_semaphore>(redis, long_ttl + 1s));
     show("atomic_semaphore", server_clock(redis));
 
-    std::cout << "10. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
+    std::cout << "A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
     std::cout << "   A permit has no fencing token, so protect such a write with a fenced_lock or commit().\n";

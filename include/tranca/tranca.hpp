@@ -15,7 +15,7 @@
 #include <tranca/lockable.hpp>
 #include <tranca/renewing_guard.hpp>
 
-// Read these in order, because each stage fixes a failure mode of the one before it.
+// Read these in order, because each primitive fixes a failure mode of the one before it.
 // clang-format off
 #include <tranca/locks/naive_lock.hpp>
 #include <tranca/locks/timeout_lock.hpp>

@@ -15,7 +15,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 4: a px_lock that gives each holder a fencing token, which is larger than those of all earlier holders.
+/// A px_lock that gives each holder a fencing token, which is larger than those of all earlier holders.
 /// Storage outside Redis can then reject the write of a paused holder, because it has already seen a larger token.
 ///
 /// @code
@@ -31,7 +31,7 @@ inline namespace TRANCA_ABI {
 /// It excludes a px_lock of the same name. Its tokens follow the server's clock, so they keep increasing after a loss
 /// of data unless that clock was set back.
 ///
-/// **Failure mode:** as with every earlier stage, two clients that take two locks in opposite order deadlock until a
+/// **Failure mode:** as with every single lock, two clients that take two locks in opposite order deadlock until a
 /// lease expires, and then both go on. multi_lock fixes this.
 ///
 /// Threads may share an object of this class.

@@ -13,7 +13,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 5: the keys of several px_locks, which one script takes either all or not at all. A waiter holds none of them,
+/// The keys of several px_locks, which one script takes either all or not at all. A waiter holds none of them,
 /// so clients cannot deadlock, whatever the order of their names.
 ///
 /// @code

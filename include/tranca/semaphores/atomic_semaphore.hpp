@@ -14,7 +14,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 9: a semaphore that counts its holders and adds one in a single Lua script, using the server's clock. It needs
+/// A semaphore that counts its holders and adds one in a single Lua script, using the server's clock. It needs
 /// no counter, lock or synchronized clocks, and takes one round trip. This is the semaphore to use in production.
 ///
 /// @code

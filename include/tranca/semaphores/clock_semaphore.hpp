@@ -13,7 +13,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 6: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
+/// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
 /// clock, and has a permit if it ranks among the first `limit`.
 ///
 /// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and

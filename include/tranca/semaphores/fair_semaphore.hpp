@@ -14,7 +14,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 7: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
+/// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
 /// they need to agree only to within semaphore_options::margin.
 ///
 /// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. If another client

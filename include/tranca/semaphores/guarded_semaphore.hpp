@@ -16,7 +16,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 8: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
+/// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
 /// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the
 /// lock. A very short try_acquire_for() may give up on that lock although permits are free, whereas try_acquire() waits
 /// for it.
