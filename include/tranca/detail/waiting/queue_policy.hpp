@@ -179,7 +179,8 @@ private:
     }
 
     // The polls for all keys together leave half of a pool to the holders, whose releases they would otherwise delay. A
-    // poll for which there is no room is put off as if its wait were a long one.
+    // poll for which there is no room is put off, and for longer with many keys, whose threads would otherwise do
+    // nothing but wake up.
     [[nodiscard]] std::optional<clock::time_point> try_poll(waiter& self, clock::time_point now) noexcept {
         const auto due = (std::max)(self.next_poll, self.line->earliest_poll);
         if (now < due) return due;
@@ -187,7 +188,8 @@ private:
         const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
         const auto slot = std::find_if(polls_.begin(), end, [now](const auto& each) { return each.free_from <= now; });
         if (slot == end) {
-            begin_pause(self, with_jitter(milliseconds{50}), now);
+            const milliseconds postponement{std::clamp<std::size_t>(queues_.size() / 4, 50, 500)};
+            begin_pause(self, with_jitter(postponement), now);
             return self.next_poll;
         }
         begin_attempt(self, now);
