@@ -2,5 +2,5 @@
 std = 'lua51'
 read_globals = {'redis', 'KEYS', 'ARGV'}
 
--- One string defines this function, and is prepended to those that call it.
-ignore = {'run_commands'}
+-- One string defines each of these functions, and is prepended to those that call it.
+ignore = {'set_with_fence', 'run_commands'}

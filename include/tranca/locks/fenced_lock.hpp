@@ -5,7 +5,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include <tranca/detail/leases/lock_store.hpp>
 #include <tranca/detail/leases/server_primitive.hpp>
@@ -55,24 +54,9 @@ public:
     using server_primitive::holder;
 
 private:
-    // A fencing token encodes the ID of a stream entry, "<milliseconds>-<sequence>", with a sequence below 64. The
-    // stream remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a
-    // failure leaves no lock, and a request that was sent twice succeeds if it finds its own lock.
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
-        constexpr std::string_view set_with_fence = R"lua(
-local lock, fences, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
-local holder = redis.call('GET', lock)
-if holder and holder ~= owner then return nil end
-local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
-local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
-if tonumber(sequence) >= 64 then
-  id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
-end
-if redis.call('PTTL', fences) < 30000 then redis.call('PEXPIRE', fences, '30000') end
-redis.call('SET', lock, owner, 'NX', 'PX', ttl)
-return id
-)lua";
-        const auto id = redis.command({"EVAL", set_with_fence, "2", main_key(), fences_key_, owner, store().ttl_ms});
+        const auto script = detail::fenced_claim_script();
+        const auto id = redis.command({"EVAL", script, "2", main_key(), fences_key_, owner, store().ttl_ms});
         if (id.is_nil()) return false;
         redis.fence = detail::fence_of(id.text());
         return true;

@@ -19,13 +19,6 @@ TRANCA_INLINE arguments lock_store::release_command(const std::string& owner) co
 }
 
 TRANCA_INLINE arguments lock_store::extend_command(const std::string& owner) const {
-    constexpr std::string_view check_and_expire = R"lua(
-local owner = redis.call('GET', KEYS[1])
-if not owner then return 0 end
-if owner ~= ARGV[1] then return -1 end
-if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-return 1
-)lua";
     return {"EVAL", check_and_expire, "1", key, owner, ttl_ms};
 }
 

@@ -16,6 +16,15 @@ if owner and owner ~= ARGV[1] then return -1 end
 return redis.call('DEL', KEYS[1])
 )lua";
 
+/// Makes the same check with the same results, but sets the TTL to ARGV[2] milliseconds unless that is empty.
+inline constexpr std::string_view check_and_expire = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if not owner then return 0 end
+if owner ~= ARGV[1] then return -1 end
+if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
+return 1
+)lua";
+
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca

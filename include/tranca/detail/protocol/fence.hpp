@@ -1,11 +1,12 @@
 #pragma once
 
-// Converts stream IDs to fencing tokens.
+// Issues fencing tokens.
 //
 // A fencing token is derived from the ID of a Redis stream entry, "<milliseconds>-<sequence>". These IDs follow the
 // server's clock, and keep increasing even if that clock goes backward.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include <tranca/detail/util/parsing.hpp>
@@ -19,10 +20,37 @@ namespace detail {
 /// would reject the smaller ones of every later holder.
 inline constexpr std::uint64_t fences_per_grant = 64;
 
-/// The encoding has room for this many grants per millisecond. The script of fenced_lock relies on it.
+/// The encoding has room for this many grants per millisecond. set_with_fence() relies on it.
 inline constexpr std::uint64_t grants_per_millisecond = 64;
 
 inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time in milliseconds.
+
+/// Defines the Lua function that takes a free lock, and returns the stream ID for its fencing token. The stream
+/// remembers its last ID for at least 30 seconds, in case the clock is set back. SET comes last so that a failure
+/// leaves no lock.
+inline constexpr std::string_view set_with_fence_function = R"lua(
+local function set_with_fence(lock, fences, owner, ttl)
+  local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
+  local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
+  if tonumber(sequence) >= 64 then
+    id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
+  end
+  if redis.call('PTTL', fences) < 30000 then redis.call('PEXPIRE', fences, '30000') end
+  redis.call('SET', lock, owner, 'NX', 'PX', ttl)
+  return id
+end
+)lua";
+
+/// Returns the script that calls that function unless the lock is busy. A request that was sent twice succeeds if it
+/// finds its own lock.
+[[nodiscard]] inline std::string fenced_claim_script() {
+    constexpr std::string_view claim = R"lua(
+local holder = redis.call('GET', KEYS[1])
+if holder and holder ~= ARGV[1] then return nil end
+return set_with_fence(KEYS[1], KEYS[2], ARGV[1], ARGV[2])
+)lua";
+    return std::string{set_with_fence_function}.append(claim);
+}
 
 /// Returns the fencing token for a stream ID. Tokens stay below 2^53 until 2081, so that Lua and JavaScript compare
 /// them exactly. Throws errc::protocol for an ID that the encoding has no room for.
@@ -32,6 +60,13 @@ inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time 
     if (time <= start_of_2012 || !sequence || *sequence >= grants_per_millisecond)
         throw error(errc::protocol, "the stream ID does not map to a fencing token");
     return ((time - start_of_2012) * grants_per_millisecond + *sequence) * fences_per_grant;
+}
+
+/// The inverse of fence_of().
+[[nodiscard]] inline std::string id_of(std::uint64_t fence) {
+    const auto grants = fence / fences_per_grant;
+    const auto time = start_of_2012 + grants / grants_per_millisecond;
+    return std::to_string(time) + '-' + std::to_string(grants % grants_per_millisecond);
 }
 
 }  // namespace detail
