@@ -2,7 +2,7 @@
 
 #include <tranca/detail/leases/lock_store.hpp>
 
-#include <tranca/detail/protocol/check_and_delete.hpp>
+#include <tranca/detail/protocol/lock_scripts.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
