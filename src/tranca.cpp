@@ -22,6 +22,7 @@
 #include <tranca/detail/leases/server_primitive.ipp>
 #include <tranca/detail/leases/server_store.ipp>
 #include <tranca/detail/protocol/commands.ipp>
+#include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
 #include <tranca/detail/recovery/recovery_policy.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>

@@ -24,6 +24,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+class quorum_state;
 class server_store;
 
 /// What the locks and guards of one client share, however that reaches Redis.
@@ -169,6 +170,7 @@ public:
     [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) const;
 
 private:
+    friend class detail::quorum_state;
     friend class detail::server_store;
 
     template <class Request>

@@ -2,7 +2,7 @@
 
 /// @file
 /// Includes the connection, the guards, and all locks and semaphores. They need only C++17 and hiredis, and start no
-/// thread except to renew the lease of a renewing_guard or lockable.
+/// thread except for a renewing_guard, a lockable or a quorum.
 ///
 /// The headers in `tranca/adapters` and fmt.hpp are separate.
 
@@ -15,13 +15,14 @@
 #include <tranca/lockable.hpp>
 #include <tranca/renewing_guard.hpp>
 
-// Read these in order, because each primitive fixes a failure mode of the one before it.
+// Read these in order, because each primitive fixes a failure mode of those before it.
 // clang-format off
 #include <tranca/locks/naive_lock.hpp>
 #include <tranca/locks/timeout_lock.hpp>
 #include <tranca/locks/px_lock.hpp>
 #include <tranca/locks/fenced_lock.hpp>
 #include <tranca/locks/multi_lock.hpp>
+#include <tranca/locks/redlock.hpp>
 
 #include <tranca/semaphores/clock_semaphore.hpp>
 #include <tranca/semaphores/fair_semaphore.hpp>

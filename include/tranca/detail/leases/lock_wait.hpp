@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include <tranca/detail/leases/holder_store.hpp>
 #include <tranca/detail/waiting/local_queues.hpp>
@@ -31,11 +33,14 @@ public:
     void pause() {
         if (limit_.is_stopped()) return;
         const auto duration = policy_.next_pause(local_.time_at_front(), limit_.time_left());
-        if (duration) local_.pause_for(*duration, limit_);
+        const auto delay = std::exchange(delay_, {});
+        if (duration) local_.pause_for((std::max)(*duration, delay), limit_);
         else has_timed_out_ = true;
     }
 
     [[nodiscard]] bool is_over() const { return has_timed_out_ || limit_.is_stopped(); }
+
+    void delay_next_poll(clock::duration at_least) noexcept { delay_ = at_least; }
 
     void on_acquired() noexcept { local_.on_acquired(); }
 
@@ -55,6 +60,7 @@ private:
     const poll_schedule polling_;
     wait_policy policy_;
     local_waiter local_;
+    clock::duration delay_{};
     bool has_timed_out_ = false;
 };
 

@@ -29,6 +29,8 @@ public:
     explicit owned_pool(const connection_options& options)
         : owned_pool(options.max_connections, options.command_timeout) {
         hiredis::validate(options);
+        address_ =
+            options.unix_socket.empty() ? options.host + ':' + std::to_string(options.port) : options.unix_socket;
         const auto secure = options.tls ? hiredis::make_tls_connector(options, hiredis::server_of(options)) : nullptr;
         open_ = [this, options, secure](const os::numeric_address& previous, bool is_addition) {
             return hiredis::owned_context{options, secure, previous, is_addition, has_worked_};
@@ -54,6 +56,7 @@ public:
         }
     }
 
+    std::string_view address() const noexcept override { return address_; }
     int max_requests() const noexcept override { return max_size_; }
     bool is_thread_safe() const noexcept override { return true; }
 
@@ -209,6 +212,7 @@ private:
     }
 
     std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
+    std::string address_;
     const int max_size_;
     const milliseconds initial_timeout_;
     std::atomic<bool> has_worked_{false};

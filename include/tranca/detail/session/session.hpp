@@ -45,6 +45,9 @@ public:
     /// Returns how many requests can be in flight at once. An application's pool is assumed to be as large as ours.
     [[nodiscard]] virtual int max_requests() const noexcept { return 16; }
 
+    /// Returns the host and port or the Unix socket, or an empty string if they are not known.
+    [[nodiscard]] virtual std::string_view address() const noexcept { return {}; }
+
     /// Returns whether requests may run while the application is doing something else with its context or client.
     [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 

@@ -1,0 +1,166 @@
+#pragma once
+
+#include <algorithm>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/ownership.hpp>
+#include <tranca/detail/quorum/tally.hpp>
+#include <tranca/detail/session/round_trip.hpp>
+#include <tranca/detail/session/session.hpp>
+#include <tranca/detail/system/threads.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// A request and its votes so far, which the caller shares with the links.
+struct ballot {
+    ballot(quorum_request question, std::size_t masters) : request(std::move(question)), result(masters) {}
+
+    void record(std::size_t master, vote cast, std::optional<error> failure = {}) noexcept {
+        if (result.votes[master] != vote::pending) return;  // A release is being repeated.
+        result.votes[master] = cast;
+        result.failures[master] = std::move(failure);
+        changed.notify_one();
+    }
+
+    /// Throws for an error or an unexpected reply.
+    void record(std::size_t master, const reply& answer) {
+        if (answer.is_error()) throw hiredis::to_error(answer.text());
+        const int type = answer.native_handle().type;
+        if (type == REDIS_REPLY_STRING) {
+            result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
+            record(master, vote::yes);
+        } else if (type == REDIS_REPLY_INTEGER && to_ownership(answer.integer()) == ownership::foreign) {
+            result.has_other_owner = true;
+            record(master, vote::no);
+        } else {
+            record(master, answer.succeeded() ? vote::yes : vote::no);
+        }
+    }
+
+    const quorum_request request;
+    const clock::time_point start = clock::now();
+    tally result;
+    std::condition_variable changed;
+};
+
+/// The queue of one master, and a thread that sends all of it as one pipeline. So a release follows its claim, however
+/// far this master lags behind the majority. The caller must hold the mutex, except for the destructor.
+class master_link {
+public:
+    master_link(session& redis, std::size_t index, std::mutex& mutex)
+        : redis_(redis), index_(index), mutex_(mutex), thread_(os::start_thread_without_signals([this] { serve(); })) {}
+
+    ~master_link() { thread_.join(); }
+
+    /// Ends the thread once it has sent the queue, which includes the releases that their callers have not waited for.
+    void close() noexcept {
+        is_closing_ = true;
+        has_work_.notify_one();
+    }
+
+    void post(const std::shared_ptr<ballot>& next) {
+        constexpr std::size_t max_backlog = 10'000;
+        const bool is_needless = next->request.kind == request_kind::release && cancel_claim(next->request.owner);
+        if (is_needless) return next->record(index_, vote::no);
+        if (queue_.size() >= max_backlog) return next->record(index_, vote::failed);
+        queue_.push_back(next);
+        has_work_.notify_one();
+    }
+
+    /// Returns the start of the first request since the last answer, or a time in the future if none has been sent.
+    [[nodiscard]] clock::time_point silent_since() const noexcept { return silent_since_; }
+
+private:
+    using ballots = std::vector<std::shared_ptr<ballot>>;
+
+    // A claim that is still queued and its release cancel out, so a silent master's queue has only the current locks.
+    bool cancel_claim(const std::string& owner) noexcept {
+        const auto is_owners = [&](const auto& each) { return each->request.owner == owner; };
+        const auto first = std::find_if(queue_.begin(), queue_.end(), is_owners);
+        if (first == queue_.end() || (*first)->request.kind != request_kind::claim) return false;
+        for (const auto& each : queue_)
+            if (is_owners(each)) each->record(index_, vote::failed);
+        queue_.erase(std::remove_if(first, queue_.end(), is_owners), queue_.end());
+        return true;
+    }
+
+    void serve() noexcept {
+        constexpr milliseconds rest_after_failure{50};  // A dead master would cost a lookup and a connect per request.
+        std::unique_lock lock{mutex_};
+        for (;;) {
+            has_work_.wait(lock, [this] { return is_closing_ || !queue_.empty(); });
+            if (queue_.empty()) return;
+            const bool has_answered = send_queue(lock);
+            if (has_answered) continue;
+            if (is_closing_) return;
+            has_work_.wait_for(lock, rest_after_failure, [this] { return is_closing_; });
+        }
+    }
+
+    bool send_queue(std::unique_lock<std::mutex>& lock) noexcept {
+        auto batch = std::exchange(queue_, {});
+        silent_since_ = (std::min)(silent_since_, batch.front()->start);
+        std::vector<reply> replies;
+        std::optional<error> failure;
+        lock.unlock();
+        try {
+            batch.insert(batch.begin(), unconfirmed_.begin(), unconfirmed_.end());
+            unconfirmed_.clear();
+            std::vector<command_words> commands;
+            for (const auto& each : batch)
+                commands.push_back(words_of(each->request.command));
+            replies = redis_.pipeline(commands);
+        } catch (const error& cause) {
+            failure = cause;
+        } catch (...) {
+            // Without memory, the votes fail without an error.
+        }
+        lock.lock();
+
+        for (std::size_t i = 0; i < batch.size(); ++i) {
+            if (replies.empty()) on_failure(batch[i], failure);
+            else on_reply(batch[i], replies[i]);
+        }
+        if (!replies.empty()) silent_since_ = (clock::time_point::max)();
+        return !replies.empty();
+    }
+
+    void on_reply(const std::shared_ptr<ballot>& sent, const reply& answer) noexcept try {
+        sent->record(index_, answer);
+    } catch (const error& failure) {
+        on_failure(sent, failure);
+    } catch (...) {
+        on_failure(sent, std::nullopt);
+    }
+
+    // A failed release precedes the next request, because its key would cost the lock this master's vote for a TTL.
+    void on_failure(const std::shared_ptr<ballot>& sent, const std::optional<error>& failure) noexcept try {
+        constexpr std::size_t max_unconfirmed = 1'000;
+        sent->record(index_, vote::failed, failure);
+        const bool is_worth_repeating = sent->request.kind == request_kind::release && failure && failure->temporary();
+        if (is_worth_repeating && unconfirmed_.size() < max_unconfirmed) unconfirmed_.push_back(sent);
+    } catch (...) {
+        // Without memory, the key is left to expire.
+    }
+
+    session& redis_;
+    const std::size_t index_;
+    std::mutex& mutex_;
+    std::condition_variable has_work_;
+    ballots queue_;
+    ballots unconfirmed_;  // Only the thread uses these.
+    clock::time_point silent_since_ = (clock::time_point::max)();
+    bool is_closing_ = false;
+    std::thread thread_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

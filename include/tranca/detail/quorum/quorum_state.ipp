@@ -1,0 +1,100 @@
+#pragma once
+
+#include <tranca/detail/quorum/quorum_state.hpp>
+
+#include <deque>
+
+#include <tranca/detail/quorum/master_link.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// How long a master may lag before a claim or release goes on without it.
+inline constexpr milliseconds quorum_patience{50};
+
+struct quorum_state::links {
+    ~links() {
+        const std::lock_guard lock{mutex};
+        for (auto& each : all)
+            each.close();
+    }
+
+    void start(const std::vector<std::shared_ptr<session>>& masters) try {
+        while (all.size() < masters.size())
+            all.emplace_back(*masters[all.size()], all.size(), mutex);
+    } catch (const std::system_error& failure) {
+        throw error(errc::no_resources, failure.what());
+    }
+
+    // Returns since when all masters that have not voted have been silent. That may be long before this request, so a
+    // silent master does not delay every split vote.
+    [[nodiscard]] clock::time_point silent_since(const ballot& sent) const noexcept {
+        auto latest = (clock::time_point::min)();
+        for (std::size_t i = 0; i < all.size(); ++i)
+            if (sent.result.votes[i] == vote::pending) latest = (std::max)(latest, all[i].silent_since());
+        return (std::min)(latest, sent.start);
+    }
+
+    std::mutex mutex;  // One for all masters, so that the threads of a process never split a vote among themselves.
+    std::deque<master_link> all;
+};
+
+TRANCA_INLINE quorum_state::quorum_state(const std::vector<connection>& masters) {
+    if (masters.empty()) throw error(errc::invalid_argument, "a quorum needs at least one master");
+    const auto reject = [this](const char* reason) {
+        throw error(errc::invalid_argument,
+                    "master " + std::to_string(masters_.size() + 1) + " of the quorum " + reason);
+    };
+    for (const auto& each : masters) {
+        const auto& next = each.state_->redis;
+        if (!next->is_thread_safe()) reject("needs a thread-safe adapter");
+        if (next->may_resend()) reject("must forward with delivery::at_most_once");
+        for (const auto& earlier : masters_) {
+            const bool has_same_address = !next->address().empty() && next->address() == earlier->address();
+            if (next == earlier || has_same_address) reject("is listed twice");
+        }
+        masters_.push_back(next);
+    }
+}
+
+TRANCA_INLINE quorum_state::~quorum_state() = default;
+
+TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
+    const auto sent = std::make_shared<ballot>(std::move(request), masters_.size());
+    const auto& result = sent->result;
+    auto& masters = links_.get();
+    std::unique_lock lock{masters.mutex};
+    masters.start(masters_);
+    for (auto& each : masters.all)
+        each.post(sent);
+    sent->changed.wait(lock, [&] { return result.is_answered() || !result.may_be_answered(); });
+
+    // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
+    // because its lease is at stake.
+    const auto patience = quorum_patience + 2 * (clock::now() - sent->start);
+    while (!result.is_won() && result.may_be_won()) {
+        const auto deadline = masters.silent_since(*sent) + patience;
+        if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock);
+        else if (clock::now() < deadline) sent->changed.wait_until(lock, deadline);
+        else break;
+    }
+    return result;
+}
+
+TRANCA_INLINE void quorum_state::follow_up(const tally& earlier, vote except, quorum_request request) {
+    const auto sent = std::make_shared<ballot>(std::move(request), masters_.size());
+    auto& masters = links_.get();
+    std::unique_lock lock{masters.mutex};
+    for (std::size_t i = 0; i < masters_.size(); ++i)
+        if (earlier.votes[i] != except) masters.all[i].post(sent);
+    if (except == vote::yes) return;
+    for (std::size_t i = 0; i < masters_.size(); ++i) {
+        const auto has_voted = [&] { return sent->result.votes[i] != vote::pending; };
+        if (earlier.votes[i] == vote::yes) sent->changed.wait_for(lock, quorum_patience, has_voted);
+    }
+}
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,117 @@
+#pragma once
+
+/// @file
+/// A lock on a majority of several independent Redis masters.
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/leases/lock_wait.hpp>
+#include <tranca/detail/leases/majority_store.hpp>
+#include <tranca/detail/protocol/fence.hpp>
+#include <tranca/detail/protocol/helper_key.hpp>
+#include <tranca/quorum.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+
+/// A px_lock on each master of a quorum, which is held while a majority has it. One server can forget a lock in a
+/// failover, whereas this lock keeps working while any minority is down, silent or slow.
+///
+/// The lock is busy if a majority answers without granting it, and it is an error if no majority answers. Its guards
+/// reject commit() and transaction(). Extend a detached token while a tenth of its TTL is left, because that is how
+/// long the masters have to confirm it before extend() counts the lock as lost.
+///
+/// **Failure mode:** a master that forgets the key, or whose clock jumps ahead, can give a second client a majority.
+/// **Keep a master that has lost its data down for the longest TTL**, or use `appendfsync always`.
+///
+/// Threads may share an object of this class.
+///
+/// Source: the Redis documentation, "Distributed Locks with Redis".
+class redlock final : public acquirable {
+public:
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param masters The quorum to use, of which this object and its guards keep a copy.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings. The margin is the allowance for clock drift.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
+    redlock(const quorum& masters, detail::lock_name name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::majority_store>(masters.state_, name, options),
+                     {options.poll, options.max_poll}) {}
+
+    /// Returns a handle to the same lock whose guards have a fencing token, which takes a second round trip. The
+    /// masters remember the last token for 15 minutes. After that, or after a loss of data, tokens follow their clocks.
+    [[nodiscard]] redlock fenced() const {
+        redlock result = *this;
+        result.fences_key_ = detail::helper_key(main_key(), "fences");
+        return result;
+    }
+
+private:
+    [[nodiscard]] const detail::majority_store& store() const noexcept { return store_as<detail::majority_store>(); }
+
+    guard attempt(detail::lock_wait* wait) const override {
+        store().check_permissions();
+        return detail::with_one_retry([&] { return run_algorithm(wait); });
+    }
+
+    guard run_algorithm(detail::lock_wait* wait) const {
+        // Step 1: note the time.
+        const auto start = clock::now();
+        const auto lease_end = store().new_lease_end();
+
+        // Step 2: set the same key to the same random value on all masters.
+        const auto owner = store().new_owner_token();
+        const auto claims = store().masters.ask({detail::request_kind::claim, owner, claim_command(owner)});
+        std::optional<std::uint64_t> fence;
+        if (fences_key_ && claims.is_won()) fence = claims.highest_fence + detail::fences_per_grant;
+        const auto votes = fence ? record_fence(owner, *fence) : claims;
+
+        // Steps 3 and 4: a majority in time gives the lock, for what is left of the lease.
+        if (votes.is_won()) {
+            guard held = make_guard(owner, lease_end, fence);
+            require_unexpired(held);
+            return held;
+        }
+
+        // Step 5: otherwise, release it wherever it may have been set.
+        const auto elapsed = clock::now() - start;
+        store().masters.follow_up(claims, detail::vote::no, store().release_request(owner));
+        if (!votes.is_answered()) throw votes.no_majority();
+
+        // After a split vote, rivals that retry soon keep passing the masters around in groups too small to win.
+        const bool is_split = claims.count(detail::vote::yes) > 0;
+        const auto retry_delay = std::min<clock::duration>(16 * elapsed, milliseconds{1'000});
+        if (is_split && wait != nullptr) wait->delay_next_poll(detail::with_jitter(retry_delay));
+        return {};
+    }
+
+    [[nodiscard]] arguments claim_command(const std::string& owner) const {
+        if (!fences_key_) return store().set_command(owner);
+        return {"EVAL", detail::fenced_claim_script(), 2, main_key(), *fences_key_, owner, store().ttl_ms};
+    }
+
+    // A token exceeds all that the masters have proposed, and is valid once a majority has recorded it. XADD accepts
+    // only an ID above its last, and any two majorities overlap, so no later holder gets an equal or smaller token.
+    [[nodiscard]] detail::tally record_fence(const std::string& owner, std::uint64_t fence) const {
+        constexpr std::string_view record = R"lua(
+local lock, fences, owner, id = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+if redis.call('GET', lock) ~= owner then return 0 end
+local added = redis.pcall('XADD', fences, 'MAXLEN', '0', id, 'f', '1')
+if not added.err then return redis.call('PEXPIRE', fences, '900000') end
+if string.find(added.err, 'equal or smaller') then return 0 end
+return added
+)lua";
+        const arguments command{"EVAL", record, 2, main_key(), *fences_key_, owner, detail::id_of(fence)};
+        return store().masters.ask({detail::request_kind::upkeep, owner, command});
+    }
+
+    std::optional<std::string> fences_key_;  // Set by fenced().
+};
+
+}  // namespace TRANCA_ABI
+}  // namespace tranca
