@@ -19,7 +19,9 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 /// A px_lock on each master of a quorum, which is held while a majority has it. One server can forget a lock in a
-/// failover, whereas this lock keeps working while any minority is down, silent or slow.
+/// failover, whereas this lock can be acquired while any minority is down, silent or slow. If it was won on a bare
+/// majority, it cannot be renewed after one of those masters has failed, unless an earlier renewal has taken the
+/// others.
 ///
 /// The lock is busy if a majority answers without granting it, and it is an error if no majority answers. Its guards
 /// reject commit() and transaction(). Extend a detached token while a tenth of its TTL is left, because that is how
@@ -80,7 +82,7 @@ private:
 
         // Step 5: otherwise, release it wherever it may have been set.
         const auto elapsed = clock::now() - start;
-        store().masters.follow_up(claims, detail::vote::no, store().release_request(owner));
+        store().masters.withdraw(claims, store().release_request(owner));
         if (!votes.is_answered()) throw votes.no_majority();
 
         // After a split vote, rivals that retry soon keep passing the masters around in groups too small to win.

@@ -77,7 +77,7 @@ private:
             if (votes.is_denied() || now >= deadline) return now;
 
             // Without taking the other masters, a rolling restart would wear the majority down.
-            masters.follow_up(votes, vote::yes, {request_kind::upkeep, owner, set_command(owner)});
+            masters.tell_others(votes, {request_kind::upkeep, owner, set_command(owner)});
             return new_end;
         });
     }

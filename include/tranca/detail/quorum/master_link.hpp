@@ -51,7 +51,8 @@ struct ballot {
 };
 
 /// The queue of one master, and a thread that sends all of it as one pipeline. So a release follows its claim, however
-/// far this master lags behind the majority. The caller must hold the mutex, except for the destructor.
+/// far this master lags behind the majority, unless the claim times out. The caller must hold the mutex, except for the
+/// destructor.
 class master_link {
 public:
     master_link(session& redis, std::size_t index, std::mutex& mutex)

@@ -21,8 +21,11 @@ public:
     /// Sends a request to all masters, and returns as soon as their votes decide it.
     [[nodiscard]] tally ask(quorum_request request);
 
-    /// Sends a request to the masters whose earlier vote was not `except`, and waits briefly for those that said yes.
-    void follow_up(const tally& earlier, vote except, quorum_request request);
+    /// Sends a request to the masters that have not voted yes, without waiting for them.
+    void tell_others(const tally& earlier, quorum_request request);
+
+    /// Sends a release to the masters that may have granted a claim, and waits briefly for those that certainly have.
+    void withdraw(const tally& claims, quorum_request release);
 
     std::atomic<bool> has_checked_permissions{false};
 

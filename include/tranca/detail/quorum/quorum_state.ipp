@@ -82,17 +82,22 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
     return result;
 }
 
-TRANCA_INLINE void quorum_state::follow_up(const tally& earlier, vote except, quorum_request request) {
+TRANCA_INLINE void quorum_state::tell_others(const tally& earlier, quorum_request request) {
     const auto sent = std::make_shared<ballot>(std::move(request), masters_.size());
+    auto& masters = links_.get();
+    const std::lock_guard lock{masters.mutex};
+    for (std::size_t i = 0; i < masters_.size(); ++i)
+        if (earlier.votes[i] != vote::yes) masters.all[i].post(sent);
+}
+
+TRANCA_INLINE void quorum_state::withdraw(const tally& claims, quorum_request release) {
+    const auto sent = std::make_shared<ballot>(std::move(release), masters_.size());
     auto& masters = links_.get();
     std::unique_lock lock{masters.mutex};
     for (std::size_t i = 0; i < masters_.size(); ++i)
-        if (earlier.votes[i] != except) masters.all[i].post(sent);
-    if (except == vote::yes) return;
-    for (std::size_t i = 0; i < masters_.size(); ++i) {
-        const auto has_voted = [&] { return sent->result.votes[i] != vote::pending; };
-        if (earlier.votes[i] == vote::yes) sent->changed.wait_for(lock, quorum_patience, has_voted);
-    }
+        if (claims.votes[i] != vote::no) masters.all[i].post(sent);
+    const auto is_withdrawn = [&] { return sent->result.count(vote::yes) >= claims.count(vote::yes); };
+    sent->changed.wait_for(lock, quorum_patience, is_withdrawn);
 }
 
 }  // namespace detail
