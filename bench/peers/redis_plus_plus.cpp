@@ -5,6 +5,7 @@
 #include <iostream>
 #include <sstream>
 #include <string>
+#include <vector>
 
 #include <sw/redis++/patterns/redlock.h>
 #include <sw/redis++/redis++.h>
@@ -14,13 +15,16 @@
 namespace tranca::bench {
 namespace {
 
+using master_clients = std::vector<std::shared_ptr<sw::redis::Redis>>;
+
 class red_mutex final : public lock {
 public:
-    red_mutex(const std::shared_ptr<sw::redis::Redis>& redis, const std::shared_ptr<sw::redis::LockWatcher>& watcher,
+    red_mutex(const master_clients& masters, const std::shared_ptr<sw::redis::LockWatcher>& watcher,
               const std::string& name, milliseconds ttl)
-        : redis_(redis),
+        : redis_(masters.front()),
           mutex_(
-              redis, name, [this](const std::exception_ptr&) { lost_ = true; }, {.ttl = ttl}, watcher) {}
+              masters.begin(), masters.end(), name, [this](const std::exception_ptr&) { lost_ = true; }, {.ttl = ttl},
+              watcher) {}
 
     // lock() alone would sleep before its first attempt.
     void acquire() override {
@@ -44,21 +48,28 @@ private:
     sw::redis::RedMutex mutex_;
 };
 
-lock_factory make_client(const client_settings& settings) {
-    const auto& where = settings.servers.front();
+std::shared_ptr<sw::redis::Redis> connect_to(const connection_options& where, const client_settings& settings) {
     sw::redis::ConnectionOptions server;
     server.host = where.host;
     server.port = where.port;
     server.db = where.database;
     server.password = where.password;
     if (!where.user.empty()) server.user = where.user;
+    // RedMutex asks one master after another, so without a timeout it would wait for a silent one forever.
+    if (settings.servers.size() > 1) server.socket_timeout = milliseconds{50};
     const sw::redis::ConnectionPoolOptions pool{
         .size = static_cast<std::size_t>(std::min(settings.threads, 16))};  // A larger pool is no faster.
-    const auto redis = std::make_shared<sw::redis::Redis>(server, pool);
+    return std::make_shared<sw::redis::Redis>(server, pool);
+}
+
+lock_factory make_client(const client_settings& settings) {
+    master_clients masters;
+    for (const auto& where : settings.servers)
+        masters.push_back(connect_to(where, settings));
     const auto watcher = std::make_shared<sw::redis::LockWatcher>();
     // RedMutex renews twice per TTL instead of three times, so a shorter TTL gives it the same renewal interval.
     const auto ttl = settings.lease * 2 / 3;
-    return [=](const std::string& name) { return std::make_unique<red_mutex>(redis, watcher, name, ttl); };
+    return [=](const std::string& name) { return std::make_unique<red_mutex>(masters, watcher, name, ttl); };
 }
 
 std::string read_line() {
@@ -87,8 +98,8 @@ connection_options read_server() {
     return where;
 }
 
-trial parse_request(const std::string& line, const connection_options& server) {
-    trial run{.spec = {}, .servers = {server}, .name_prefix = {}};
+trial parse_request(const std::string& line, const std::vector<connection_options>& servers) {
+    trial run{.spec = {}, .servers = servers, .name_prefix = {}};
     std::string kind;
     int section_us = 0;
     int lease_ms = 0;
@@ -111,10 +122,12 @@ int main() {
     read_line();  // The warm-up key prefix is not needed.
     std::cout << "ready" << std::endl;
     while (std::getline(std::cin, server.host)) {
-        server.port = std::stoi(read_line());
+        std::vector<tranca::connection_options> servers;
+        for (std::istringstream ports{read_line()}; ports >> server.port;)
+            servers.push_back(server);
         const auto request = read_line();
         remote_stopwatch timer;
-        const outcome result = run_workload(parse_request(request, server), {"", make_client}, timer);
+        const outcome result = run_workload(parse_request(request, servers), {"", make_client}, timer);
         std::cout << result.overlaps << ' ' << result.lost << ' ' << result.max_per_thread << ' '
                   << result.min_per_thread;
         for (const double latency : result.latencies_us)

@@ -69,7 +69,10 @@ coprocess& peer::process() {
 outcome peer::run_workload(const trial& run, stopwatch& timer) {
     const auto& spec = run.spec;
     process().write_line(run.servers.front().host);
-    process().write_line(std::to_string(run.servers.front().port));
+    std::string ports;
+    for (const auto& server : run.servers)
+        ports += (ports.empty() ? "" : " ") + std::to_string(server.port);
+    process().write_line(ports);
     process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(spec.kind), spec.threads, spec.clients,
                                      spec.names, spec.section.count(), spec.lease.count(), spec.operations,
                                      run.name_prefix));

@@ -79,13 +79,43 @@ void check_counter(const trial& run) {
         throw std::runtime_error(fmt::format("invariant violated: the counter is {} instead of {}", actual, expected));
 }
 
+// Freezes the silent servers only while the timer runs, because the meter needs their counters before and after.
+class silencing_stopwatch final : public stopwatch {
+public:
+    silencing_stopwatch(stopwatch& timer, const trial& run) : timer_(timer) {
+        for (auto i = run.servers.size() - run.spec.silent_servers; i < run.servers.size(); ++i)
+            silent_.push_back(process_of(run.servers[i]).value());
+    }
+    ~silencing_stopwatch() override { send(SIGCONT); }
+
+    void start() override {
+        timer_.start();
+        send(SIGSTOP);
+    }
+
+    void stop() override {
+        send(SIGCONT);
+        timer_.stop();
+    }
+
+private:
+    void send(int signal_number) const {
+        for (const pid_t server : silent_)
+            kill(server, signal_number);
+    }
+
+    stopwatch& timer_;
+    std::vector<pid_t> silent_;
+};
+
 void measure(benchmark::State& state, trial run, pid_t client, const runner& run_trial) {
     run.spec.operations = state.max_iterations;
     if (run.spec.kind == pattern::updates) raw_connection{run.servers.front()}.call({"SET", run.counter_key(), "0"});
     const auto pinning = pin_if_single_threaded(run, client);
     meter timer{state, run.servers, client};
+    silencing_stopwatch silencing_timer{timer, run};
     const auto start = clock::now();
-    const outcome result = run_trial(run, timer);
+    const outcome result = run_trial(run, silencing_timer);
 
     // Overlaps are expected if a holder was paused for longer than its lease, for example with Ctrl-Z.
     const bool lease_has_expired = result.lost > 0 && clock::now() - start >= run.spec.lease;
@@ -144,8 +174,10 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
 
 bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
     add(name, spec, libraries);
-    for (auto& subject : peers())
+    for (auto& subject : peers()) {
+        if (spec.servers == deployment::masters && subject.name() != "redis-plus-plus") continue;
         add_workload(name + "/" + subject.name(), spec, std::bind_front(measure_peer, std::ref(subject), name));
+    }
     return true;
 }
 

@@ -25,7 +25,7 @@ namespace tranca::bench {
 /// Registers NAME/LIBRARY for each library. Returns true, so that it can initialize a variable.
 bool add(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
-/// Calls add(), and also registers NAME/PEER for each peer. The workload must use a mutex on a single server.
+/// Calls add(), and also registers NAME/PEER for each peer. Only redis-plus-plus runs on several masters.
 bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
 /// A pointer to Google Benchmark's class Benchmark, whose namespace depends on the version.

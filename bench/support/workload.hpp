@@ -34,7 +34,8 @@ struct workload {
     std::chrono::microseconds section{0};           ///< The time spent in the critical section (cycles only).
     milliseconds lease = std::chrono::seconds{10};  ///< The TTL.
     deployment servers = deployment::single;
-    std::int64_t operations = 0;  ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
+    std::size_t silent_servers = 0;  ///< How many of the last servers are frozen while the timer runs.
+    std::int64_t operations = 0;     ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
 };
 
 /// One run of a workload.

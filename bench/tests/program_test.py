@@ -61,7 +61,7 @@ class WholeSuite(unittest.TestCase):
 
     def test_every_workload_has_a_baseline(self):
         for workload, libraries in self.results.items():
-            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca" if workload.startswith("primitive") else OURS}
+            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca" if workload.startswith(("primitive", "redlock")) else OURS}
             self.assertLessEqual(expected, libraries.keys())
 
     def test_primitives_send_as_many_commands_as_their_baselines(self):
@@ -76,6 +76,12 @@ class WholeSuite(unittest.TestCase):
 
     def test_threads_of_the_baseline_do_not_share_a_connection(self):
         self.assertEqual(self.results["primitive_shared_connection"][BASELINE]["connections"], 16)
+
+    def test_redlock_is_reported_beside_a_baseline_that_asks_every_healthy_master(self):
+        report = summarize(self.addCleanup, json.loads(self.path.read_text()))
+        for workload, label, masters in ("redlock_healthy", "all healthy", 5), ("redlock_one_silent", "one silent", 4):
+            self.assertEqual(self.results[workload][BASELINE]["commands"], 4 * masters)
+            self.assertRegex(report, label + r"[ *]+[\d,]+ +[\d,]+\n")
 
     def test_counters_are_exact(self):
         baseline = self.results["uncontended_mutex"][BASELINE]
