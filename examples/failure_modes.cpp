@@ -2,11 +2,13 @@
 //
 //     examples/show-failure-modes        builds and runs this program
 //
-// Client A is a child process that is really stopped or killed. Client B is this process. The program pauses its
-// server, so it always starts one of its own.
+// Client A is a child process that is really stopped or killed. Client B is this process. The program pauses and
+// kills its servers, so it always starts its own.
 
+#include <netinet/in.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,18 +36,30 @@ namespace {
 
 constexpr std::chrono::milliseconds short_ttl = 500ms, long_ttl = 10min;
 
-// A redis-server on a Unix socket, which also ends if this process is killed.
+// A redis-server on a Unix socket, which also ends if this process is killed. Replication needs a TCP `port` too.
 class temporary_redis {
 public:
-    temporary_redis() {
+    explicit temporary_redis(int port = 0) : port_(std::to_string(port)) {
         if (::mkdtemp(directory_.data()) == nullptr) throw std::runtime_error{"cannot create a temporary directory"};
+        start();
+    }
+
+    ~temporary_redis() {
+        crash();
+        std::filesystem::remove_all(directory_);
+    }
+
+    temporary_redis(const temporary_redis&) = delete;
+    temporary_redis& operator=(const temporary_redis&) = delete;
+
+    void start() {
         const auto path = socket();
         pid_ = ::fork();
         if (pid_ < 0) throw std::runtime_error{"cannot start a process"};
         if (pid_ == 0) {
             ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save", "",
-                     "--logfile", "/dev/null", nullptr);
+            ::execlp("redis-server", "redis-server", "--bind", "127.0.0.1", "--port", port_.c_str(), "--dir",
+                     directory_.c_str(), "--unixsocket", path.c_str(), "--save", "", "--logfile", "/dev/null", nullptr);
             ::_exit(1);
         }
         for (; !is_up(); std::this_thread::sleep_for(10ms)) {
@@ -54,26 +68,27 @@ public:
         }
     }
 
-    ~temporary_redis() {
+    void crash() {
+        if (pid_ < 0) return;
         ::kill(pid_, SIGKILL);
         ::waitpid(pid_, nullptr, 0);
-        std::filesystem::remove_all(directory_);
+        pid_ = -1;
     }
 
-    temporary_redis(const temporary_redis&) = delete;
-    temporary_redis& operator=(const temporary_redis&) = delete;
-
-    std::string socket() const { return directory_ + "/redis.sock"; }
+    connection connect() const { return connection{{.unix_socket = socket(), .command_timeout = 60s}}; }
 
 private:
+    std::string socket() const { return directory_ + "/redis.sock"; }
+
     bool is_up() const try {
-        connection{{.unix_socket = socket()}}.command("PING");
+        connect().command("PING");
         return true;
     } catch (const error&) {
         return false;
     }
 
     std::string directory_ = "/tmp/tranca-XXXXXX";
+    std::string port_;
     pid_t pid_ = -1;
 };
 
@@ -317,11 +332,75 @@ std::string crash_while_entering(connection& redis, const acquirable& permits) {
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
 }
 
+int unused_port() {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    auto* const generic = reinterpret_cast<sockaddr*>(&address);
+    socklen_t size = sizeof address;
+    const int probe = ::socket(AF_INET, SOCK_STREAM, 0);
+    const bool has_port = ::bind(probe, generic, size) == 0 && ::getsockname(probe, generic, &size) == 0;
+    ::close(probe);
+    if (!has_port) throw std::runtime_error{"cannot find an unused port"};
+    return ntohs(address.sin_port);
+}
+
+std::string try_while_held(const guard& held_by_a, const acquirable& b) {
+    const auto held_by_b = b.try_acquire_for(1s);
+    if (!held_by_a) throw std::runtime_error{"client A does not have the lock"};
+    return held_by_b ? "FAILS 2 holders of 1 lock" : "ok    1 holder";
+}
+
+// Scenario 11. From here on, only servers fail, so A and B are both in this process.
+std::string fail_over_to_replica() {
+    const int port = unused_port();
+    temporary_redis master{port};
+    const temporary_redis replica;
+    const auto a = master.connect();
+    const auto b = replica.connect();
+    a.command("CONFIG", "SET", "repl-diskless-sync", "no");  // Otherwise, Redis waits 5 s for more replicas.
+    b.command("REPLICAOF", "127.0.0.1", port);
+    while (b.command("ROLE")[3].text() != "connected")
+        std::this_thread::sleep_for(10ms);
+
+    // The replica loses its link and cannot restore it, which does not stop the master from granting the lock.
+    a.command("ACL", "SETUSER", "default", "-psync", "-sync");
+    a.command("CLIENT", "KILL", "TYPE", "replica");
+    const auto held = px_lock{a, "demo", {long_ttl}}.acquire();
+    master.crash();
+    b.command("REPLICAOF", "NO", "ONE");
+    return try_while_held(held, px_lock{b, "demo", {long_ttl}});
+}
+
+redlock redlock_on(const connection& first, const connection& second, const connection& third) {
+    return {quorum{{first, second, third}}, "demo", {long_ttl}};
+}
+
+// Scenario 11. The masters of a quorum have no replicas.
+std::string crash_one_of_three() {
+    temporary_redis first, second, third;
+    const auto held = redlock_on(first.connect(), second.connect(), third.connect()).acquire();
+    first.crash();
+    return try_while_held(held, redlock_on(first.connect(), second.connect(), third.connect()));
+}
+
+enum class restart { immediately, after_ttl };
+
+// Scenario 12. A cannot reach the third master, and B tries before the TTL has passed.
+std::string crash_in_bare_majority(restart when) {
+    temporary_redis first, second, third;
+    const connection unreachable{{.unix_socket = "/nonexistent/redis.sock"}};
+    const auto held = redlock_on(first.connect(), second.connect(), unreachable).acquire();
+    second.crash();
+    if (when == restart::immediately) second.start();
+    return try_while_held(held, redlock_on(first.connect(), second.connect(), third.connect()));
+}
+
 }  // namespace
 
 int main() try {
     const temporary_redis server;
-    connection redis{{.unix_socket = server.socket(), .command_timeout = 60s}};
+    connection redis = server.connect();
     const auto show = [&](const char* name, const std::string& result) {
         std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
         redis.command("FLUSHALL");
@@ -382,6 +461,16 @@ int main() try {
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
     std::cout << "   A permit has no fencing token, so protect such a write with a fenced_lock or commit().\n";
+
+    std::cout << "A holds the lock, and a master crashes. Its replica, if it has one, lags and is promoted. "
+                 "Then B tries.\n";
+    show("px_lock", fail_over_to_replica());
+    show("redlock", crash_one_of_three());
+
+    std::cout << "A holds a redlock on two of three masters. One of the two crashes and loses its data. "
+                 "Then B tries.\n";
+    show("immediate restart", crash_in_bare_majority(restart::immediately));
+    show("delayed restart", crash_in_bare_majority(restart::after_ttl));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

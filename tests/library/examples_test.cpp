@@ -9,9 +9,14 @@ class Examples : public library_fixture {
 protected:
     /// Runs an example to its end, and returns the lines that it has printed.
     [[nodiscard]] std::vector<std::string> output_of(const std::string& name) {
+        return output_of(name, {std::to_string(server.port())});
+    }
+
+    [[nodiscard]] static std::vector<std::string> output_of(const std::string& name, std::vector<std::string> words) {
+        words.insert(words.begin(), TRANCA_EXAMPLES "/" + name);
         const temporary_directory directory;
         const auto log = directory.path() / "output";
-        auto example = process::start({TRANCA_EXAMPLES "/" + name, std::to_string(server.port())}, {.output = log});
+        auto example = process::start(words, {.output = log});
         EXPECT_EQ(example.wait(1min), exited(0));
         std::ifstream output{log};
         std::vector<std::string> lines;
@@ -62,6 +67,14 @@ TEST_F(Examples, FindOnlyTheLocksWithoutATtl) {
     raw.checked_command({"EVAL", "for i = 1, 5000 do redis.call('SET', 'data:' .. i, 1) end", "0"});
     EXPECT_THAT(output_of("locks_without_ttl"),
                 ElementsAre(HasSubstr("lock:stuck is held by"), "1 lock without a TTL"));
+}
+
+TEST_F(Examples, WorkOnAQuorumWithADeadMaster) {
+    redis_server dead;
+    dead.sigkill();
+    EXPECT_THAT(output_of("lock_on_a_quorum", {dead.url(), server.url(), empty_server(1).url()}),
+                ElementsAre(HasSubstr("invoice 1 with fencing token"), HasSubstr("invoice 2"), HasSubstr("invoice 3")));
+    EXPECT_THAT(raw.keys(), ElementsAre("lock:invoices:{lock:invoices}:fences"));
 }
 #endif
 

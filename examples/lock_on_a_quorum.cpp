@@ -1,0 +1,38 @@
+// Runs a job under a redlock, which keeps working while a minority of its masters is down.
+//
+//     lock_on_a_quorum URL...        usually five, such as redis://127.0.0.1:7001
+//
+// The masters must not replicate each other. One that has lost its data must stay down for the TTL.
+
+#include <iostream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+
+int main(int argc, char** argv) try {
+    const std::vector<std::string> urls(argv + 1, argv + argc);
+    const tranca::quorum masters{urls};  // Create this once, because it has a thread for each master.
+    const auto invoices = tranca::redlock{masters, "invoices", {30s}}.fenced();
+
+    const auto held = invoices.try_acquire_for(10s);  // Throws if no majority answers.
+    if (!held) {
+        std::cerr << "someone else is writing the invoices\n";
+        return 1;
+    }
+    for (int invoice = 1; invoice <= 3; ++invoice) {
+        if (!held) {
+            std::cerr << "the lock has expired\n";
+            return 1;
+        }
+        // A pause can begin after that check, so real storage must reject a token below the largest it has seen.
+        std::cout << "writing invoice " << invoice << " with fencing token " << held.fence().value() << std::endl;
+        std::this_thread::sleep_for(100ms);
+    }
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}
