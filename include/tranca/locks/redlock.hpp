@@ -25,7 +25,8 @@ inline namespace TRANCA_ABI {
 ///
 /// The lock is busy if a majority answers without granting it, and it is an error if no majority answers. Its guards
 /// reject commit() and transaction(). Extend a detached token while a tenth of its TTL is left, because that is how
-/// long the masters have to confirm it before extend() counts the lock as lost.
+/// long the masters have to confirm it before extend() counts the lock as lost. Do not rely on a token after its
+/// release() has failed, because the quorum repeats that release.
 ///
 /// **Failure mode:** a master that forgets the key, or whose clock jumps ahead, can give a second client a majority.
 /// **Keep a master that has lost its data down for the longest TTL**, or use `appendfsync always`.

@@ -43,11 +43,12 @@ public:
     }
 
     /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request.
-    void check_permissions() const {
+    void check_permissions() const try {
         if (masters.has_checked_permissions) return;
-        const auto votes = masters.ask(release_request(new_owner_token()));
-        if (!votes.is_answered()) throw with_effect(votes.no_majority(), effect::none);
+        run_release(new_owner_token());
         masters.has_checked_permissions = true;
+    } catch (const error& failure) {
+        throw with_effect(failure, effect::none);
     }
 
     // The link to each master repeats its own failed releases.

@@ -69,7 +69,8 @@ public:
     void post(const std::shared_ptr<ballot>& next) {
         constexpr std::size_t max_backlog = 10'000;
         const bool is_needless = next->request.kind == request_kind::release && cancel_claim(next->request.owner);
-        if (is_needless) return next->record(index_, vote::no);
+        if (is_needless) next->record(index_, vote::no);
+        if (is_needless && !queue_.empty()) return;  // Failed releases need one request to take them along.
         if (queue_.size() >= max_backlog) return next->record(index_, vote::failed);
         queue_.push_back(next);
         has_work_.notify_one();
@@ -112,7 +113,14 @@ private:
         std::optional<error> failure;
         lock.unlock();
         try {
-            batch.insert(batch.begin(), unconfirmed_.begin(), unconfirmed_.end());
+            // If its caller repeats a release too, that one must find the key, or the outcome would stay unknown.
+            const auto is_superseded = [&](const auto& failed) {
+                return std::any_of(batch.begin(), batch.end(), [&](const auto& each) {
+                    return each->request.kind == request_kind::release && each->request.owner == failed->request.owner;
+                });
+            };
+            const auto end = std::remove_if(unconfirmed_.begin(), unconfirmed_.end(), is_superseded);
+            batch.insert(batch.begin(), unconfirmed_.begin(), end);
             unconfirmed_.clear();
             std::vector<command_words> commands;
             for (const auto& each : batch)
@@ -136,7 +144,10 @@ private:
     void on_reply(const std::shared_ptr<ballot>& sent, const reply& answer) noexcept try {
         sent->record(index_, answer);
     } catch (const error& failure) {
-        on_failure(sent, failure);
+        const bool is_overwritten = failure.reason() == errc::wrong_type && sent->request.kind != request_kind::claim;
+        if (!is_overwritten) return on_failure(sent, failure);
+        sent->result.has_other_owner = true;
+        sent->record(index_, vote::no);
     } catch (...) {
         on_failure(sent, std::nullopt);
     }

@@ -44,6 +44,7 @@ struct tally {
 
     /// Returns whether the vote is lost even if all masters without an answer would have said yes.
     [[nodiscard]] bool is_denied() const noexcept { return votes.size() - count(vote::no) < majority(); }
+    [[nodiscard]] bool may_be_denied() const noexcept { return count(vote::yes) + count(vote::failed) < majority(); }
 
     /// Describes the failed masters. The error is temporary if one of their failures is, and likewise in doubt.
     [[nodiscard]] error no_majority() const {
