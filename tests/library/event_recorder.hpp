@@ -1,4 +1,4 @@
-// Records the events of a connection. This header must be valid C++17.
+// Records the events of a connection or quorum. This header must be valid C++17.
 #pragma once
 
 #include "library/library_fixture.hpp"
@@ -15,7 +15,8 @@ public:
         clock::time_point since;
     };
 
-    explicit event_recorder(const connection& observed) {
+    template <class Client>
+    explicit event_recorder(const Client& observed) {
         observed.on_event([shared = shared_](const event& reported) {
             const std::lock_guard lock{shared->mutex};
             shared->entries.push_back({reported.type, std::string{reported.key}, std::string{reported.detail},

@@ -91,6 +91,21 @@ TEST_F(FailureMode, MultiLockIsStarvedByOverlappingSingleLocks) {
     }
 }
 
+// The first client has two of three masters. One of those forgets it, and forms a majority with the third.
+TEST_F(FailureMode, RedlockIsGrantedTwiceAfterAnImmediateRestart) {
+    redis_server forgetful, third;
+    const std::vector urls{server.url(), forgetful.url(), third.url()};
+    tcp_proxy partition{third.tcp()};
+    partition.refuse_connections();
+    const auto first = redlock{quorum{{urls[0], urls[1], partition.url()}}, "thing", {1min}}.acquire();
+    const auto try_as_another = [&] { return redlock{quorum{urls}, "thing"}.try_acquire(); };
+    forgetful.sigkill();
+    EXPECT_TRUE(try_as_another().empty()) << "a master that stays down does no harm";
+    forgetful.start_again();
+    const auto second = try_as_another();
+    EXPECT_TRUE(first && second);
+}
+
 TEST_F(FailureMode, ClockSemaphoreGivesAHeldPermitToASlowClock) {
     const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
         raw.flush();

@@ -1,6 +1,6 @@
 // The behavior that all primitives share.
-#include "library/library_fixture.hpp"
 #include "library/event_recorder.hpp"
+#include "library/library_fixture.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
@@ -17,6 +17,7 @@ protected:
                                       const std::string& name = "thing") {
         if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
         else if constexpr (is_multi_lock) return {through, {name, name + " too"}, options};
+        else if constexpr (std::is_same_v<Lock, redlock>) return {quorum{{through}}, name, options};
         else if constexpr (is_lock) return {through, name, options};
         else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
     }
@@ -39,10 +40,17 @@ protected:
     const std::string quoted_key = '"' + lock.main_key() + (is_multi_lock ? ", lock:thing too" : "") + '"';
 };
 using all_primitives = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
-                                        fair_semaphore, guarded_semaphore, atomic_semaphore>;
+                                        fair_semaphore, guarded_semaphore, atomic_semaphore, redlock>;
 TYPED_TEST_SUITE(Primitive, all_primitives);
 
-TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
+// A redlock accepts fewer adapters, reports its events to the quorum, and does not repeat a claim that took too long.
+template <class Lock>
+class ServerPrimitive : public Primitive<Lock> {};
+using on_one_server = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
+                                       fair_semaphore, guarded_semaphore, atomic_semaphore>;
+TYPED_TEST_SUITE(ServerPrimitive, on_one_server);
+
+TYPED_TEST(ServerPrimitive, ExcludesOthersUntilItsGuardIsDestroyed) {
     const auto context = plain_context(this->server.tcp());
     connection borrowed{context_adapter{*context}};
     context_pool pool{this->server.tcp(), 2};
@@ -78,7 +86,7 @@ TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
     }
 }
 
-TYPED_TEST(Primitive, WorksThroughAClientThatResendsEveryCommand) {
+TYPED_TEST(ServerPrimitive, WorksThroughAClientThatResendsEveryCommand) {
     connection resending{function_adapter([&](const auto& command, auto) {
         return this->redis.pipeline({command, command}).back();
     })};
@@ -152,7 +160,7 @@ TYPED_TEST(Primitive, StopsWaitingOnRequest) {
     EXPECT_THAT(this->proxy.commands(), IsEmpty());
 }
 
-TYPED_TEST(Primitive, ReportsEachOutcomeOfAnAcquire) {
+TYPED_TEST(ServerPrimitive, ReportsEachOutcomeOfAnAcquire) {
     const connection impatient{options_for(this->proxy.where(), 500ms)};
     event_recorder events{impatient};
     const auto observed = this->make_on(impatient);
@@ -180,7 +188,7 @@ TYPED_TEST(Primitive, ReportsEachOutcomeOfAnAcquire) {
     EXPECT_EQ(events.take(), "asked in_doubt asked failed");
 }
 
-TYPED_TEST(Primitive, ReportsEachEndOfAHoldOnce) {
+TYPED_TEST(ServerPrimitive, ReportsEachEndOfAHoldOnce) {
     event_recorder events{this->proxied};
     const auto events_of = [&](const std::function<void(guard&)>& end) {
         {
@@ -241,7 +249,7 @@ TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
     EXPECT_EQ(this->raw.checked_command({"LLEN", this->lock.main_key()}), 1);
 }
 
-TYPED_TEST(Primitive, TellsWhoHoldsItIfItIsALockWithOneKey) {
+TYPED_TEST(ServerPrimitive, TellsWhoHoldsItIfItIsALockWithOneKey) {
     constexpr bool has_holder = requires(TypeParam primitive) { primitive.holder(); };
     static_assert(has_holder == (TestFixture::is_lock && !TestFixture::is_multi_lock));
     if constexpr (has_holder) {
@@ -287,9 +295,10 @@ TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
 
 TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
     connection impatient{options_for(this->server.tcp(), 500ms)};
-    this->make_on(impatient).acquire().release();
+    const auto hurried = this->make_on(impatient);
+    hurried.acquire().release();
     const auto silence = frozen(this->server);
-    const auto failure = error_of([&] { return this->make_on(impatient).acquire(); });
+    const auto failure = error_of([&] { return hurried.acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
     const bool starts_with_a_read = std::is_same_v<TypeParam, guarded_semaphore>;
@@ -356,7 +365,7 @@ TYPED_TEST(Primitive, IsNotBusyBecauseOfItsOwnUnconfirmedRelease) {
     EXPECT_FALSE(this->lock.try_acquire().empty());
 }
 
-TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
+TYPED_TEST(ServerPrimitive, IsInDoubtIfABorrowedContextLosesTheReply) {
     const auto context = plain_context(this->proxy.where());
     connection borrowed{context_adapter{*context}};
     this->proxy.swallow_reply(this->grant());
@@ -396,8 +405,14 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
 template <class Lock>
 class Lease : public Primitive<Lock> {};
 using with_ttl = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore, fair_semaphore,
-                                  guarded_semaphore, atomic_semaphore>;
+                                  guarded_semaphore, atomic_semaphore, redlock>;
 TYPED_TEST_SUITE(Lease, with_ttl);
+
+template <class Lock>
+class ServerLease : public Primitive<Lock> {};
+using with_ttl_on_one_server = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
+                                                fair_semaphore, guarded_semaphore, atomic_semaphore>;
+TYPED_TEST_SUITE(ServerLease, with_ttl_on_one_server);
 
 TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
     const auto brief = this->make_on(this->redis, {.ttl = 1s, .margin = 500ms, .poll = 100ms});
@@ -409,7 +424,7 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
     EXPECT_TRUE(brief.try_acquire_for(1s));
 }
 
-TYPED_TEST(Lease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
+TYPED_TEST(ServerLease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
     event_recorder events{this->proxied};
     {
         const auto held = this->make_on(this->proxied, {1s}).acquire();
@@ -465,7 +480,7 @@ TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
     EXPECT_TRUE(this->is_free());
 }
 
-TYPED_TEST(Lease, IsRequestedAgainIfConnectingHasUsedItUp) {
+TYPED_TEST(ServerLease, IsRequestedAgainIfConnectingHasUsedItUp) {
     connection slow{[&] {
         std::this_thread::sleep_for(600ms);
         return plain_context(this->proxy.where()).release();
