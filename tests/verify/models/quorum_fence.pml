@@ -1,74 +1,104 @@
-/* Models a protocol that adds fencing tokens to Redlock, on three independent masters.
+/* Models the two rounds of redlock::fenced() on three independent masters.
  *
- * Each master keeps the largest number that it has seen, and rejects any that is not larger. A client has three rounds:
- * ATTEMPT  The client requests the lock and proposes a number, which becomes its fencing token if a majority grants
- *          the lock and stores the number.
- * READ     Otherwise, a client with a majority of grants requests new numbers from any majority.
- * STORE    The client proposes the largest of them plus one, under the same condition as in ATTEMPT. If that fails, it
- *          may return to READ.
+ * CLAIM   A master that is free grants the lock, raises its number and proposes that number.
+ * RECORD  After a majority of grants, the client's fencing token is the largest proposal plus one. A master records it
+ *         only if it has the client's key and a smaller number. A majority of records gives the lock.
  *
- * The two clients represent any two successful acquisitions. Failed attempts, requests whose replies are lost and the
- * masters' clocks can only raise a master's number, so the process `others` represents them all.
+ * A request that has been sent may run at any later time, in any order, repeatedly or never, and its reply may be lost.
+ * That includes the SET NX with which a holder restores its key after an extension.
+ *
+ * The two clients represent any two successful acquisitions. All other attempts can only keep a master busy, which is
+ * like a lost request, or raise its number, as its clock does. The process `others` represents them.
  *
  * Property: the second holder has a larger fencing token than the first.
  *
  * README.md describes the switches. */
 /* search: depth first */
 #ifndef MAX
-#define MAX 5                   /* the largest number */
+#define MAX 4                   /* the largest number */
 #endif
 #define NOBODY 2
 
 /* A set of masters is a bit mask. */
-#define ALL 7
-#define HAS(set, master) ((set >> master) & 1)
 #define ADD(set, master) set = set | (1 << master)
 #define IS_MAJORITY(set) (set == 3 || set >= 5)
 
-mtype = { IDLE, ATTEMPT, READ, STORE, DONE };
+/* A client is GRANTED for ever once it has had the lock, because its requests may outlive its lease. */
+mtype = { CLAIM, RECORD, GRANTED };
 
 /* The masters. */
 byte largest[3];
 byte owner[3] = NOBODY;
 
 /* The clients. */
-mtype round[2] = IDLE;
+mtype round[2] = CLAIM;
 byte fence[2];
-byte granted[2], counted[2];    /* sets of masters; `counted` is that of the current round */
-bit must_be_larger[2];
+byte votes[2];                  /* the set of masters that have said yes in the current round */
+bit must_be_larger = 1;
 
 #define me _pid
 #define other (1 - _pid)
 
-#ifdef ANY_MASTER
-#define MAY_COUNT(master) true
+/* The clients are symmetric, so it is enough to let client 0 be the first holder and to stop at the second. */
+#define IS_NEXT (me == 0 || round[0] == GRANTED)
+
+#ifdef NO_RECORD
+#define LAST_ROUND CLAIM
 #else
-#define MAY_COUNT(master) HAS(granted[me], master)
+#define LAST_ROUND RECORD
 #endif
-#ifdef NO_STORE
-#define LAST_ROUND READ
+#ifdef ANY_OWNER
+#define HAS_KEY true
 #else
-#define LAST_ROUND STORE
+#define HAS_KEY (owner[master] == me)
+#endif
+#if defined(ACCEPT_SMALLER)
+#define ACCEPTS_TOKEN true
+#elif defined(ACCEPT_EQUAL)
+#define ACCEPTS_TOKEN (fence[me] >= largest[master])
+#else
+#define ACCEPTS_TOKEN (fence[me] > largest[master])
+#endif
+/* A client checks at the very end that its lease is still valid, so its keys normally last until the grant. */
+#ifdef EARLY_EXPIRY
+#define MAY_LOSE_KEY true
+#else
+#define MAY_LOSE_KEY (round[me] == GRANTED)
 #endif
 
-inline begin() {
-	round[me] = ATTEMPT;
-	do :: fence[me] < MAX -> fence[me]++ :: fence[me] > 0 -> break od;
-#ifdef EARLY_EXPIRY
-	granted[me] = ALL; must_be_larger[me] = (round[other] == DONE)
-#else
-	must_be_larger[me] = 1
-#endif
+inline raise(number, minimum) {
+	number = (number < minimum -> minimum : number)
 }
 
-/* A client checks at the very end that the lease is still valid, so the client's keys last until this point. */
-inline hold_and_release() {
+inline run_claim() {
+	owner[master] = me;
+	largest[master]++;
 	if
-	:: round[other] == DONE -> assert(fence[me] > fence[other] || (!must_be_larger[me] && fence[me] != fence[other]))
-	:: else
-	fi;
-	round[me] = DONE; granted[me] = 0; counted[me] = 0; must_be_larger[me] = 0;
-	for (master : 0 .. 2) { if :: owner[master] == me -> owner[master] = NOBODY :: else fi }
+	:: round[me] == CLAIM -> ADD(votes[me], master); raise(fence[me], largest[master] + 1)
+	:: skip                     /* the reply is lost or late */
+	fi
+}
+
+inline run_record() {
+	raise(largest[master], fence[me]);
+	if
+	:: round[me] == RECORD -> ADD(votes[me], master)
+	:: skip
+	fi
+}
+
+inline begin_record() {
+#ifdef EARLY_EXPIRY
+	must_be_larger = (round[0] == GRANTED);
+#endif
+	round[me] = RECORD; votes[me] = 0
+}
+
+inline grant() {
+	if
+	:: me == 0 -> round[me] = GRANTED; votes[me] = 0
+	:: else -> assert(fence[1] > fence[0] || (!must_be_larger && fence[1] != fence[0]))
+	fi
 }
 
 active [2] proctype client() {
@@ -78,25 +108,18 @@ end:	do
 	   if :: master = 0 :: master = 1 :: master = 2 fi;
 	   if
 	   /* The client's own steps. */
-	   :: round[me] == IDLE -> begin()
-	   :: (round[me] == ATTEMPT && IS_MAJORITY(granted[me])) || round[me] == STORE ->
-	      round[me] = READ; counted[me] = 0; fence[me] = 0
-	   :: round[me] == READ && IS_MAJORITY(counted[me]) -> round[me] = STORE; counted[me] = 0
-	   :: (round[me] == ATTEMPT || round[me] == LAST_ROUND) && IS_MAJORITY(counted[me]) -> hold_and_release()
-
-	   /* The master executes a command, and the client reads the reply. */
-	   :: round[me] == ATTEMPT && !HAS(granted[me], master) && owner[master] == NOBODY ->
-	      owner[master] = me; ADD(granted[me], master)
-	   :: round[me] == ATTEMPT && HAS(granted[me], master) && largest[master] < fence[me] ->
-	      largest[master] = fence[me]; ADD(counted[me], master)
-	   :: round[me] == READ && !HAS(counted[me], master) && largest[master] + 1 < MAX ->
-	      largest[master]++; ADD(counted[me], master);
-	      if :: largest[master] >= fence[me] -> fence[me] = largest[master] + 1 :: else fi
-	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] < fence[me] ->
-	      largest[master] = fence[me]; ADD(counted[me], master)
-#ifdef COUNT_REJECTION
-	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] >= fence[me] -> ADD(counted[me], master)
+	   :: round[me] == LAST_ROUND && IS_MAJORITY(votes[me]) && IS_NEXT -> grant()
+#ifndef NO_RECORD
+	   :: round[me] == CLAIM && IS_MAJORITY(votes[me]) && fence[me] <= MAX -> begin_record()
 #endif
+
+	   /* The master's steps. */
+	   :: owner[master] != other && largest[master] < MAX -> run_claim()
+#ifndef NO_RECORD
+	   :: round[me] != CLAIM && HAS_KEY && ACCEPTS_TOKEN -> run_record()
+#endif
+	   :: round[me] == GRANTED && owner[master] == NOBODY -> owner[master] = me    /* SET NX */
+	   :: owner[master] == me && MAY_LOSE_KEY -> owner[master] = NOBODY            /* release or expiry */
 	   :: else
 	   fi;
 	   master = 0
