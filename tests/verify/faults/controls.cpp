@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "support/deadline.hpp"
 #include "verify/faults/worker.hpp"
 
 namespace tranca::faults_test::controls {
@@ -38,12 +39,21 @@ struct scripted_client {
     worker steps{settings, load, settings.client};
 };
 
+// A redlock is granted by a majority, so its other claims could otherwise arrive after a fault.
+void wait_for_lock_on_all_masters(test_environment& env) {
+    for (auto* const master : env.masters()) {
+        const bool has_lock = testing::eventually(30s, [&] { return master->raw().pttl("lock:thing") >= 0; });
+        if (!has_lock) throw std::runtime_error{"the lock did not reach every master"};
+    }
+}
+
 }  // namespace
 
 void lose_held_lock(test_environment& env, const std::string& fault) {
     scripted_client first{env, 0};
     auto stale = first.acquire();
     const auto first_value = first.read();
+    wait_for_lock_on_all_masters(env);
 
     std::this_thread::sleep_for(2ms);  // after data loss, tokens increase only if the server's clock has advanced
     env.inject(fault);

@@ -45,6 +45,21 @@ void restart_masters_in_turn(test_environment& env) {
     }
 }
 
+void restart_majority(test_environment& env) {
+    const auto masters = env.masters();
+    for (std::size_t i = 0; i <= masters.size() / 2; ++i)
+        masters[i]->restart();
+}
+
+// The requests that the two masters have received meanwhile may run after their leases have ended.
+void freeze_two_masters(test_environment& env) {
+    const auto masters = env.masters();
+    const auto index = env.below(masters.size());
+    const auto first = testing::frozen(*masters[index]);
+    const auto second = testing::frozen(*masters[(index + 1) % masters.size()]);
+    sleep_for(env.between(100ms, env.load().ttl * 3 / 2));
+}
+
 template <auto Fault>
 void for_100ms(test_environment& env) {
     const auto state = Fault(env.server());
@@ -59,6 +74,8 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     // Servers. A restart loses all data unless the scenario enables persistence.
     {"restart_server", [](test_environment& env) { env.server().restart(); }},
     {"restart_masters_in_turn", restart_masters_in_turn},
+    {"restart_majority", restart_majority},
+    {"freeze_two_masters", freeze_two_masters},
     {"freeze_server",
      [](test_environment& env) {
          const auto frozen = testing::frozen(env.server());

@@ -11,6 +11,8 @@ namespace {
 using namespace std::chrono_literals;
 using names = std::vector<std::string>;
 
+constexpr std::size_t quorum_size = 5;
+
 const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
                               "lose_replies", "swallow_reply", "hold_request"};
 const names server_faults{"flush_scripts", "fill_memory",       "pause_server", "demote_server",
@@ -20,11 +22,14 @@ const names server_faults{"flush_scripts", "fill_memory",       "pause_server", 
 // command timeouts.
 const rules for_clients{.lateness = 1'000ms, .idle = 800ms};
 const rules for_servers{.lateness = 2'000ms, .idle = 1'200ms};
+// Split votes can also leave a redlock free while clients wait.
+const rules for_quorums{.lateness = 2'000ms, .idle = 2'000ms};
 
 scenario make(const std::string& kind, const std::string& title, names faults, const rules& by) {
     scenario result{.name = kind + "_" + title, .faults = std::move(faults), .by = by};
     result.environment.load.kind = kind;
     if (kind.ends_with("semaphore")) result.environment.load.limit = result.by.limit = 3;
+    if (kind.ends_with("redlock")) result.environment.servers = quorum_size;
     return result;
 }
 
@@ -127,6 +132,27 @@ void add_lost_locks(std::vector<scenario>& table, const std::string& kind) {
     };
 }
 
+// The control breaks the rule that a master without its data stays down for a TTL.
+void add_redlock(std::vector<scenario>& table, const std::string& kind, names control_must_violate) {
+    const auto add = [&](const std::string& title, names faults) -> scenario& {
+        auto& added = table.emplace_back(make_faulty(kind, title, std::move(faults), for_quorums));
+        // Without a fencing token, nothing stops the write of a client that was delayed beyond its lease.
+        if (kind == "redlock") added.may_violate = {"no_lost_updates"};
+        return added;
+    };
+    add("clients", {"kill_client", "stop_client"});
+    add("links", connection_faults);
+    add("states", server_faults);
+    add("minority", {"freeze_two_masters"});
+    auto& restarted = add("restart_on_disk", {"restart_majority"});
+    restarted.environment.on_disk = true;
+    restarted.pause = 300ms;
+
+    auto& control = table.emplace_back(make_lost_lock(kind, "restart_empty", "restart_majority"));
+    control.environment.servers = quorum_size;
+    control.must_violate = std::move(control_must_violate);
+}
+
 std::vector<scenario> make_scenarios() {
     std::vector<scenario> table;
     const auto add = [&](scenario result) -> scenario& { return table.emplace_back(std::move(result)); };
@@ -159,6 +185,8 @@ std::vector<scenario> make_scenarios() {
     add(make_sparse("fenced"));
     add(make_brief("fenced", "brief", {"kill_client", "flush_scripts"}));
     add(make_brief("fenced", "brief_links", {"swallow_reply", "cut_links"})).by.resends = true;
+    add_redlock(table, "redlock", {"mutual_exclusion", "no_lost_updates"});
+    add_redlock(table, "fenced_redlock", {"mutual_exclusion", "truthful_results"});
 
     add_controls(table, "fenced");
     add_lost_locks(table, "fenced");

@@ -36,6 +36,13 @@ std::string with_timeouts(const std::string& url, const workload_settings& setti
     return url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout;
 }
 
+quorum quorum_of(const workload_settings& settings) {
+    std::vector<std::string> urls;
+    for (const auto& url : settings.urls)
+        urls.push_back(with_timeouts(url, settings));
+    return quorum{urls};
+}
+
 // Returns one or two of three names that begin with `name`, in random order.
 std::vector<std::string> some_names(const std::string& name, std::mt19937_64& random) {
     std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
@@ -59,7 +66,7 @@ workload_settings settings_from_line(const std::string& line) {
 }
 
 workload::workload(const workload_settings& settings)
-    : settings_{settings}, redis_{with_timeouts(settings.urls.front(), settings)} {}
+    : settings_{settings}, redis_{with_timeouts(settings.urls.front(), settings)}, masters_{quorum_of(settings)} {}
 
 turn workload::next(std::mt19937_64& random) const {
     std::string name = "thing";
@@ -79,6 +86,8 @@ turn workload::make_turn(const std::vector<std::string>& names, milliseconds ttl
     if (kind == "px") return turn_on(px_lock{redis_, name, {ttl}});
     if (kind == "fenced") return turn_on(fenced_lock{redis_, name, {ttl}});
     if (kind == "multi_lock") return turn_on(multi_lock{redis_, names, {ttl}});
+    if (kind == "redlock") return turn_on(redlock{masters_, name, {ttl}});
+    if (kind == "fenced_redlock") return turn_on(redlock{masters_, name, {ttl}}.fenced());
     if (kind == "atomic_semaphore") return turn_on(atomic_semaphore{redis_, name, limit, {ttl}});
     if (kind == "guarded_semaphore") return turn_on(guarded_semaphore{redis_, name, limit, {ttl}, {300ms}});
     if (kind != "clock_semaphore") throw std::runtime_error{"unknown kind of lock: " + kind};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <tranca/acquirable.hpp>
+#include <tranca/quorum.hpp>
 
 namespace tranca::faults_test {
 
@@ -77,6 +78,7 @@ private:
 
     workload_settings settings_;
     connection redis_;
+    quorum masters_;
 };
 
 }  // namespace tranca::faults_test
