@@ -21,6 +21,7 @@
 #include <tranca/detail/leases/reporters.ipp>
 #include <tranca/detail/leases/server_primitive.ipp>
 #include <tranca/detail/leases/server_store.ipp>
+#include <tranca/detail/leases/ticket.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>

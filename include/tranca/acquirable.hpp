@@ -28,7 +28,7 @@ class lockable_state;
 ///
 /// The threads of one connection that wait for the same lock form a FIFO queue. Only the first of them polls, and more
 /// rarely as time goes on. The first attempt of a wait and the one at its deadline may overtake the queue, and an
-/// attempt that hangs is overtaken. There is no order between connections or processes.
+/// attempt that hangs is overtaken. Only fifo_lock and read_write_lock keep an order between connections.
 ///
 /// A busy lock is reported as an empty guard. A failure is an error that names the key, and whose in_doubt() is true if
 /// the lock may remain taken until the connection's next lock operation or the end of its TTL. Locks are not reentrant.

@@ -83,8 +83,8 @@ public:
         return lease_.owner;
     }
 
-    /// Returns the fencing token, a number that increases with every holder of a fenced_lock. For an empty guard or any
-    /// other primitive, the result is std::nullopt.
+    /// Returns the fencing token, a number that increases with every holder of a fenced_lock, fifo_lock or
+    /// redlock::fenced(). For an empty guard or any other primitive, the result is std::nullopt.
     [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept { return empty() ? std::nullopt : lease_.fence; }
 
     /// Returns an array with the replies to the commands of px_lock::reading(), from when the lock was acquired.
@@ -125,8 +125,8 @@ public:
     ///     WATCH and SELECT are not supported.
     /// @return an array with one reply per command.
     /// @throws lease_lost if the guard is false or the lock is gone. This call wrote nothing, and the guard is false.
-    /// @throws error with errc::invalid_argument, before sending anything, for unsupported commands or a semaphore, or
-    ///     if the connection forwards with delivery::may_resend.
+    /// @throws error with errc::invalid_argument, before sending anything, for unsupported commands, a semaphore, a
+    ///     read_lock or a redlock, or if the connection forwards with delivery::may_resend.
     /// @throws error with the index of a command that fails. The lock stays held, and in_doubt() is true unless that is
     ///     the first command.
     /// @throws error if Redis is unavailable. If in_doubt() is true, the commands may have run and the guard is false.

@@ -18,6 +18,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 class counting_semaphore;
+class read_lock;
 
 /// Adapts a lock for std::lock_guard, std::unique_lock and std::scoped_lock. Those cannot extend a lease, so the
 /// adapter renews it with a renewing_guard.
@@ -51,12 +52,14 @@ class lockable {
 public:
     /// Wraps a lock, without contacting Redis.
     ///
-    /// @param primitive Any lock. Semaphores do not compile, because taking turns would limit them to one holder.
+    /// @param primitive Any exclusive lock. Semaphores and read locks do not compile, because taking turns would limit
+    ///     them to one holder.
     /// @throws error with errc::invalid_argument if a renewing_guard cannot use the lock's connection.
     template <class Lock, class = std::enable_if_t<std::is_base_of_v<acquirable, Lock>>>
     explicit lockable(Lock primitive) {
         static_assert(!std::is_base_of_v<counting_semaphore, Lock>,
                       "a semaphore has several holders, so use its guard");
+        static_assert(!std::is_same_v<Lock, read_lock>, "a read lock has several holders, so use its guard");
         static_cast<void>(&detail::os::is_loading_thread_watched<Lock>);
         state_ = new detail::lockable_state{std::make_unique<Lock>(std::move(primitive))};
     }

@@ -60,7 +60,7 @@ struct naive_lock_options {
     timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 
-/// Configures a timeout_lock, px_lock, fenced_lock or multi_lock.
+/// Configures any lock that has a TTL.
 struct lock_options {
     timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
     std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.

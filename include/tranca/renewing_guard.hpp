@@ -94,7 +94,7 @@ public:
     /// Returns the string that identifies this holder in Redis, or an empty one if the guard is empty.
     [[nodiscard]] std::string owner_token() const { return renewer_ ? renewer_->held().owner_token() : std::string{}; }
 
-    /// Returns the fencing token of a fenced_lock, which renewals do not change. See guard::fence().
+    /// Returns the fencing token, which renewals do not change. See guard::fence().
     [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept {
         return renewer_ ? renewer_->held().fence() : std::nullopt;
     }

@@ -22,6 +22,8 @@
 #include <tranca/locks/px_lock.hpp>
 #include <tranca/locks/fenced_lock.hpp>
 #include <tranca/locks/multi_lock.hpp>
+#include <tranca/locks/fifo_lock.hpp>
+#include <tranca/locks/read_write_lock.hpp>
 #include <tranca/locks/redlock.hpp>
 
 #include <tranca/semaphores/clock_semaphore.hpp>

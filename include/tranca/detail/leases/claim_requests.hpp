@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <tranca/detail/leases/server_store.hpp>
+#include <tranca/detail/leases/ticket.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -15,13 +16,17 @@ namespace detail {
 /// The requests of one run of a primitive's algorithm, each of which is taken back if it times out.
 class claim_requests {
 public:
-    claim_requests(const server_store& store, const std::string& owner);
+    claim_requests(const server_store& store, const std::string& owner, ticket* place);
     claim_requests(const claim_requests&) = delete;
     claim_requests& operator=(const claim_requests&) = delete;
 
     reply command(const command_words& words);
 
     reply transaction(std::vector<command_words> commands);
+
+    /// Runs a script that calls must_wait(), with the lock and `second_key` as its first keys, and the owner token and
+    /// the TTL as its first arguments. Returns its string if it has granted the lock.
+    [[nodiscard]] std::optional<std::string> claim_in_turn(const std::string& script, const std::string& second_key);
 
     /// Returns whether any request has succeeded, and so may have stored the owner token.
     [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
@@ -37,6 +42,7 @@ private:
 
     const server_store& store_;
     const std::string& owner_;
+    ticket* const ticket_;  // Null unless the thread waits in a queue on the server.
     const undo_command undo_;
     bool has_begun_ = false;
 };

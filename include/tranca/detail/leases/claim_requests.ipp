@@ -2,12 +2,14 @@
 
 #include <tranca/detail/leases/claim_requests.hpp>
 
+#include <tranca/detail/protocol/queue_scripts.hpp>
+
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE claim_requests::claim_requests(const server_store& store, const std::string& owner)
-    : store_(store), owner_(owner), undo_([this] { return store_.release_command(owner_); }) {}
+TRANCA_INLINE claim_requests::claim_requests(const server_store& store, const std::string& owner, ticket* place)
+    : store_(store), owner_(owner), ticket_(place), undo_([this] { return store_.release_command(owner_); }) {}
 
 TRANCA_INLINE reply claim_requests::command(const command_words& words) {
     return answered(store_.redis.command(words, undo_));
@@ -18,6 +20,25 @@ TRANCA_INLINE reply claim_requests::transaction(std::vector<command_words> comma
     for (const auto& each : results)
         reject_integer_in_string(each);
     return results;
+}
+
+TRANCA_INLINE std::optional<std::string> claim_requests::claim_in_turn(const std::string& script,
+                                                                       const std::string& second_key) {
+    const auto& queue = *store_.queue();
+    const auto functions =
+        ticket_ ? std::string{wake_function}.append(queue_with_ticket) : std::string{queue_without_ticket};
+    arguments eval{"EVAL",    functions + script, 4,      store_.key,   second_key,
+                   queue.key, queue.seen_key,     owner_, store_.ttl_ms};
+    if (ticket_) {
+        eval.insert(eval.end(), {ticket_->id(), ticket_->time_waited().count()});
+        ticket_->on_claim_sent();
+    }
+    const auto result = command(words_of(eval));
+    const int type = result.native_handle().type;
+    if (type == REDIS_REPLY_STRING) return result.text();
+    if (type != REDIS_REPLY_ARRAY) throw error(errc::protocol, "expected a grant or a place in the queue");
+    if (ticket_) ticket_->on_queued(result[0].integer(), result[1].succeeded());
+    return std::nullopt;
 }
 
 }  // namespace detail

@@ -10,7 +10,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A string key that holds the owner token of a lock.
-class lock_store final : public server_store {
+class lock_store : public server_store {
 public:
     lock_store(const connection& server, std::string_view name, const naive_lock_options& options);
 

@@ -2,11 +2,13 @@
 
 #include <tranca/detail/leases/server_primitive.hpp>
 
+#include <tranca/detail/leases/lock_wait.hpp>
+
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE guard server_primitive::attempt(lock_wait* /*wait*/) const {
+TRANCA_INLINE guard server_primitive::attempt(lock_wait* wait) const {
     store().check_permissions();
     const auto kind = store().has_ttl() ? operation::repeatable : operation::claim_without_ttl;
     auto retries = store().begin(kind);
@@ -18,7 +20,7 @@ TRANCA_INLINE guard server_primitive::attempt(lock_wait* /*wait*/) const {
         const auto lease_end = store().new_lease_end();
         const auto earlier_releases = store().unconfirmed().finished_count();
 
-        claim_requests requests{store(), owner};
+        claim_requests requests{store(), owner, wait != nullptr ? wait->place() : nullptr};
         guard held;
         try {
             bool is_granted = try_claim(requests, owner);

@@ -14,7 +14,7 @@ namespace detail {
 class scripted_transaction;
 
 /// The sets of ACL permissions that a release can need.
-enum class release_permissions { lock, multi_lock, permits, atomic_permits };
+enum class release_permissions { lock, multi_lock, readers, permits, atomic_permits };
 
 /// A store whose keys are on one server. Each subclass supplies an idempotent script for a release and one for an
 /// extension, which return an `ownership`. This class runs them through the connection's recovery layer.

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <tranca/detail/leases/ticket.hpp>
+#include <tranca/detail/protocol/queue_scripts.hpp>
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 
@@ -72,7 +74,10 @@ TRANCA_INLINE ownership server_store::run_script(const arguments& eval) const {
 TRANCA_INLINE holder_store::prepared_transaction server_store::prepare_transaction(
     const std::string& owner, const std::vector<command_words>& commands, bool releases) const {
     require_commands(commands);
-    scripted_transaction request{commands, keys, {owner, releases ? "release" : "keep", std::to_string(keys.size())}};
+    scripted_transaction request{
+        commands,
+        keys,
+        {owner, releases ? "release" : "keep", std::to_string(keys.size()), queue() ? queue()->suffix : ""}};
     if (redis.may_resend())
         throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
     const auto has_hash_tag = [](const std::string& each) { return each.find('{') != std::string::npos; };
@@ -84,20 +89,21 @@ TRANCA_INLINE holder_store::prepared_transaction server_store::prepare_transacti
 // The request is repeated only if it has certainly not run.
 TRANCA_INLINE reply server_store::run_transaction(const scripted_transaction& request) const {
     constexpr std::string_view check_and_run = R"lua(
-local lock_count = tonumber(ARGV[3])
+local owner, action, lock_count, queue_suffix = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 for i = 1, lock_count do
-  if redis.pcall('GET', KEYS[i]) ~= ARGV[1] then return nil end
+  if redis.pcall('GET', KEYS[i]) ~= owner then return nil end
 end
-local replies, succeeded = run_commands(4)
+local replies, succeeded = run_commands(5)
 if replies.err then return replies end
-if not succeeded or ARGV[2] ~= 'release' then return {replies, 0} end
+if not succeeded or action ~= 'release' then return {replies, 0} end
 local deleted = redis.pcall('DEL', unpack(KEYS, 1, lock_count))
+if queue_suffix ~= '' then pcall(wake, KEYS[1] .. queue_suffix) end
 return {replies, deleted == lock_count and 1 or 0}
 )lua";
     // A closed connection would leave the script in doubt, so a harmless request finds that out first.
     if (redis.may_be_stale()) query([this] { return redis.pipeline({command_words{"GET", key}}); });
 
-    const auto script = std::string{run_commands_function}.append(check_and_run);
+    const auto script = std::string{queue() ? wake_function : ""}.append(run_commands_function).append(check_and_run);
     auto result = begin(operation::commit).run([&] {
         auto answer = redis.pipeline({request.eval(script)}).front();
         if (!answer.is_error()) return answer;

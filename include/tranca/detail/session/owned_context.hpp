@@ -145,9 +145,11 @@ public:
     }
 
     /// Returns one reply per command, as round_trip() does.
-    [[nodiscard]] std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo) {
+    [[nodiscard]] std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo,
+                                         milliseconds extra_time) {
         if (uses_tls_) clear_tls_errors();
-        auto replies = with_tls_hint([&] { return round_trip(*context_, commands, timeout_, undo, path_); });
+        auto replies =
+            with_tls_hint([&] { return round_trip(*context_, commands, timeout_ + extra_time, undo, path_); });
         may_need_tls_ = false;
         invalidate_if_demoted(*context_, commands, replies);
         return replies;

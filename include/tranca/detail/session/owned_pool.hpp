@@ -45,14 +45,23 @@ public:
     }
 
     std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
-        for (;;) {
-            request use{state_.get()};
-            const bool is_reused = lend(use);
-            use.is_closed = is_reused && use.context->may_be_closed();
-            if (use.is_closed) continue;
-            auto replies = use.context->run(commands, undo);
-            has_worked_ = true;
-            return replies;
+        return run(commands, undo, milliseconds::zero());
+    }
+
+    // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking has only
+    // ever failed, as it does through some proxies, the pool leaves it for a while.
+    std::optional<reply> try_blocking(const command_words& words, milliseconds time) override {
+        auto& pool = state_.get();
+        const blocked_request own{pool.blocked};
+        if (own.position > max_size_ / 4 || clock::now() < pool.may_block_from.load()) return std::nullopt;
+        try {
+            auto result = run({words}, {}, time + block_overrun).front();
+            if (result.is_error()) throw hiredis::to_error(result.text());
+            pool.has_blocked = true;
+            return result;
+        } catch (const error&) {
+            if (!pool.has_blocked) pool.may_block_from = clock::now() + pause_in_blocking;
+            return std::nullopt;  // The caller's next request finds out whether the server is gone.
         }
     }
 
@@ -63,6 +72,7 @@ public:
 private:
     static constexpr std::chrono::seconds max_idle_time{30};
     static constexpr std::chrono::seconds pause_after_refusal{1};
+    static constexpr std::chrono::seconds pause_in_blocking{10};
 
     struct idle_context {
         hiredis::owned_context context;
@@ -81,6 +91,17 @@ private:
         os::numeric_address address;    // Outlasts the contexts, so that an idle timeout does not change the server.
         std::deque<idle_context> idle;  // The most recently used one is last.
         clock::time_point refused_until = (clock::time_point::min)();
+
+        std::atomic<int> blocked{0};
+        std::atomic<bool> has_blocked{false};
+        std::atomic<clock::time_point> may_block_from{(clock::time_point::min)()};
+    };
+
+    struct blocked_request {
+        ~blocked_request() { --count; }
+
+        std::atomic<int>& count;
+        const int position = ++count;
     };
 
     // One use of the pool, from the start of the wait until the context is given back.
@@ -101,6 +122,19 @@ private:
     // `timeout` limits the wait for a context, until the first one has been opened and its own timeout is known.
     owned_pool(int max_size, milliseconds timeout) : max_size_(max_size), initial_timeout_(timeout) {
         if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
+    }
+
+    std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo,
+                           milliseconds extra_time) {
+        for (;;) {
+            request use{state_.get()};
+            const bool is_reused = lend(use);
+            use.is_closed = is_reused && use.context->may_be_closed();
+            if (use.is_closed) continue;
+            auto replies = use.context->run(commands, undo, extra_time);
+            has_worked_ = true;
+            return replies;
+        }
     }
 
     // Gives the request a context, and returns whether that has been used before.
@@ -152,6 +186,7 @@ private:
             if (is_outage) return;
             const auto time_lost = clock::now() - start;  // A proxy at its limit may leave a connection hanging.
             pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
+            pool.may_block_from = pool.refused_until + pause_in_blocking;  // A release would wait behind the block.
             return;
         }
         ++pool.in_use;

@@ -1,16 +1,21 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <tranca/detail/protocol/commands.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/reply.hpp>
+#include <tranca/time.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
+
+/// An idle server ends a blocking command up to this long after its timeout.
+inline constexpr milliseconds block_overrun{100};
 
 /// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
 /// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
@@ -29,6 +34,9 @@ public:
 
     /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
     virtual reply transaction(std::vector<command_words> commands, const undo_command& undo = {});
+
+    /// Runs a command that may block for `time`. Returns nothing if that fails, or if no context can be spared.
+    virtual std::optional<reply> try_blocking(const command_words& /*words*/, milliseconds /*time*/) { return {}; }
 
     /// Gets rid of the connections that are as old as one that has just failed, unless that happens by itself.
     virtual void discard_stale_connections() {}

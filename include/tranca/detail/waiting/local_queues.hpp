@@ -39,10 +39,12 @@ public:
     ~local_waiter();
 
     [[nodiscard]] bool join_if_busy();
+    void begin_attempt() noexcept;
     void on_acquired() noexcept { has_acquired_ = true; }
     void on_busy();
     void on_failure() noexcept;
 
+    [[nodiscard]] bool has_been_front() const;
     [[nodiscard]] clock::duration time_at_front() const;
 
     /// Blocks until the next attempt is due, the deadline has come, or the wait is canceled.
@@ -51,7 +53,6 @@ public:
 private:
     struct sleeper;
 
-    void begin_attempt() noexcept;
     [[nodiscard]] bool wait_until_due(clock::time_point deadline);
 
     std::mutex& mutex_;

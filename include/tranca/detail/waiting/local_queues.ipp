@@ -55,8 +55,9 @@ TRANCA_INLINE void local_waiter::on_failure() noexcept {
     policy_.on_failure(*self_);
 }
 
+TRANCA_INLINE bool local_waiter::has_been_front() const { return self_->front_since.has_value(); }
+
 TRANCA_INLINE clock::duration local_waiter::time_at_front() const {
-    const std::lock_guard lock{mutex_};
     return self_->front_since ? clock::now() - *self_->front_since : clock::duration::zero();
 }
 

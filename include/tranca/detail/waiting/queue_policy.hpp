@@ -39,7 +39,7 @@ public:
         std::shared_ptr<queue> line;  ///< Null until the thread has joined.
         std::list<waiter*>::iterator position;
         clock::time_point next_poll;
-        std::optional<clock::time_point> front_since;    ///< When it first had its turn.
+        std::optional<clock::time_point> front_since;    ///< When it first had its turn. Only it writes this.
         std::optional<clock::time_point> attempt_start;  ///< Empty between attempts, and before it has joined.
         bool has_held_back = false;
     };
@@ -50,6 +50,8 @@ public:
     [[nodiscard]] bool join_if_busy(waiter& self, clock::time_point now) {
         constexpr milliseconds recently{20};
         const auto line = find_queue(self.terms);
+        const bool admits_readers = line && self.terms.has_tickets && line->vacancies > 1;
+        if (admits_readers) return false;
         const bool is_busy = line && line->last_answer && now - *line->last_answer < recently;
         if (is_busy) join(self);
         return is_busy;
@@ -61,11 +63,13 @@ public:
 
     /// Begins the thread's next attempt and returns nothing if that is due. Otherwise, returns when to ask again.
     [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
+        if (self.terms.has_tickets) return try_end_pause_with_ticket(self, now);
         const auto turn = start_of_turn(self, now);
         if (now < turn) return turn;
         if (!self.front_since) self.front_since = now;
         if (now < self.line->held_back_until) return self.line->held_back_until;
 
+        self.next_poll = (std::max)(self.next_poll, self.line->earliest_poll);
         const bool is_known_to_be_busy = self.line->vacancies == 0;
         if (is_known_to_be_busy) return try_poll(self, now);
         begin_attempt(self, now);
@@ -156,6 +160,21 @@ private:
         clock::time_point free_from = long_ago;
     };
 
+    // The server keeps the order and may be waiting for this thread. So a new front takes its ticket at once, never
+    // holds back, and never waits for another thread again.
+    [[nodiscard]] std::optional<clock::time_point> try_end_pause_with_ticket(waiter& self,
+                                                                             clock::time_point now) noexcept {
+        if (!self.front_since) {
+            const auto turn = start_of_turn(self, now);
+            if (now < turn) return turn;
+            self.front_since = now;
+        } else if (self.line->vacancies == 0) {
+            return try_poll(self, now);
+        }
+        begin_attempt(self, now);
+        return std::nullopt;
+    }
+
     // Returns when the thread can next be the front, with fewer attempts ahead of it than the queue allows.
     [[nodiscard]] static clock::time_point start_of_turn(const waiter& self, clock::time_point now) noexcept {
         std::int64_t under_way = 0;
@@ -182,8 +201,7 @@ private:
     // poll for which there is no room is put off, and for longer with many keys, whose threads would otherwise do
     // nothing but wake up.
     [[nodiscard]] std::optional<clock::time_point> try_poll(waiter& self, clock::time_point now) noexcept {
-        const auto due = (std::max)(self.next_poll, self.line->earliest_poll);
-        if (now < due) return due;
+        if (now < self.next_poll) return self.next_poll;
 
         const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
         const auto slot = std::find_if(polls_.begin(), end, [now](const auto& each) { return each.free_from <= now; });
@@ -235,6 +253,7 @@ private:
         if (found == queues_.end()) return nullptr;
         for (const auto& each : found->second) {
             const auto& other = each->waiters.front()->terms;
+            if (other.has_tickets != own.has_tickets) continue;
             if (other.limit == own.limit && other.polling == own.polling && other.keys == own.keys) return each;
         }
         return nullptr;

@@ -46,7 +46,8 @@ struct wait_terms {
     const std::vector<std::string>& keys;
     std::int64_t limit;  ///< The number of holders, which is 1 for a lock.
     poll_schedule polling;
-    int max_requests;  ///< The number of requests that the connection can make at once.
+    int max_requests;          ///< The number of requests that the connection can make at once.
+    bool has_tickets = false;  ///< Whether the lock has a queue on the server.
 };
 
 /// The course of a wait, which survives an outage once an attempt has found the lock busy.
