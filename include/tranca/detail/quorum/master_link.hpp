@@ -119,8 +119,9 @@ private:
                     return each->request.kind == request_kind::release && each->request.owner == failed->request.owner;
                 });
             };
-            const auto end = std::remove_if(unconfirmed_.begin(), unconfirmed_.end(), is_superseded);
-            batch.insert(batch.begin(), unconfirmed_.begin(), end);
+            unconfirmed_.erase(std::remove_if(unconfirmed_.begin(), unconfirmed_.end(), is_superseded),
+                               unconfirmed_.end());
+            batch.insert(batch.begin(), unconfirmed_.begin(), unconfirmed_.end());
             unconfirmed_.clear();
             std::vector<command_words> commands;
             for (const auto& each : batch)

@@ -98,8 +98,10 @@ TRANCA_INLINE void quorum_state::withdraw(const tally& claims, quorum_request re
     std::unique_lock lock{masters.mutex};
     for (std::size_t i = 0; i < masters_.size(); ++i)
         if (claims.votes[i] != vote::no) masters.all[i].post(sent);
-    const auto is_withdrawn = [&] { return sent->result.count(vote::yes) >= claims.count(vote::yes); };
-    sent->changed.wait_for(lock, quorum_patience, is_withdrawn);
+    for (std::size_t i = 0; i < masters_.size(); ++i) {
+        const auto has_voted = [&] { return sent->result.votes[i] != vote::pending; };
+        if (claims.votes[i] == vote::yes) sent->changed.wait_until(lock, sent->start + quorum_patience, has_voted);
+    }
 }
 
 }  // namespace detail
