@@ -183,6 +183,7 @@ private:
     /// Makes one attempt, and returns an empty guard if the lock is busy. `wait` is null in try_acquire().
     virtual guard attempt(detail::lock_wait* wait) const = 0;
 
+    /// Returns how many waiting threads the local queue may expect to admit together.
     virtual std::int64_t max_holders() const noexcept { return 1; }
 
     std::shared_ptr<const detail::holder_store> store_;

@@ -25,6 +25,10 @@ inline namespace TRANCA_ABI {
 /// a connection's contexts block, and such a wait notices its stop token within 150 ms. Other waiters and adapters
 /// poll.
 ///
+/// The threads of a connection take their tickets one after another, each dated back to the start of its wait. If holds
+/// are shorter than a round trip, another connection can get in between. A blocked waiter notices within 700 ms that
+/// the lease of a crashed holder has expired.
+///
 /// Its fencing tokens are in sequence with those of a fenced_lock. Other locks of the same name exclude it, but ignore
 /// the queue and wake nobody.
 ///

@@ -48,8 +48,8 @@ public:
         return run(commands, undo, milliseconds::zero());
     }
 
-    // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking has only
-    // ever failed, as it does through some proxies, the pool leaves it for a while.
+    // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking keeps
+    // failing, as it does through some proxies, the pool leaves it for a while.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) override {
         auto& pool = state_.get();
         const blocked_request own{pool.blocked};
@@ -60,7 +60,8 @@ public:
             pool.has_blocked = true;
             return result;
         } catch (const error&) {
-            if (!pool.has_blocked) pool.may_block_from = clock::now() + pause_in_blocking;
+            const bool has_just_worked = pool.has_blocked.exchange(false);
+            if (!has_just_worked) pool.may_block_from = clock::now() + pause_in_blocking;
             return std::nullopt;  // The caller's next request finds out whether the server is gone.
         }
     }
