@@ -153,6 +153,31 @@ void add_redlock(std::vector<scenario>& table, const std::string& kind, names co
     control.must_violate = std::move(control_must_violate);
 }
 
+// The order is checked only where requests arrive promptly, because a waiter has no place until its ticket does.
+void add_fifo(std::vector<scenario>& table, const std::string& kind) {
+    constexpr auto ticket_lifetime = 1'500ms;  // for which a waiter that has died or failed keeps the lock idle
+    constexpr auto overtaking = 50ms;
+    const auto add = [&](const std::string& title, names faults, rules by, milliseconds more_idle) -> scenario& {
+        by.idle += more_idle;
+        auto& added = table.emplace_back(make_faulty(kind, title, std::move(faults), by));
+        added.environment.load.wait = 4s;  // a short wait would never block
+        return added;
+    };
+    const auto check_order = [&](scenario& added) {
+        added.by.overtaking = overtaking;
+        added.environment.load.hold = 60ms;  // makes the waits long enough to be overtaken
+        added.pause = 400ms;
+    };
+    check_order(add("clients", {"kill_client"}, for_clients, ticket_lifetime));
+    check_order(add("pauses", {"stop_client"}, for_clients, 0ms));
+    add("links", connection_faults, for_servers, ticket_lifetime);
+    add("states", server_faults, for_servers, ticket_lifetime);
+    auto& threads = add("threads_links", connection_faults, for_servers, ticket_lifetime);
+    threads.environment.clients = 2;
+    threads.environment.load.threads = 6;
+    table.emplace_back(make_sparse(kind)).by.overtaking = overtaking;
+}
+
 std::vector<scenario> make_scenarios() {
     std::vector<scenario> table;
     const auto add = [&](scenario result) -> scenario& { return table.emplace_back(std::move(result)); };
@@ -185,6 +210,9 @@ std::vector<scenario> make_scenarios() {
     add(make_sparse("fenced"));
     add(make_brief("fenced", "brief", {"kill_client", "flush_scripts"}));
     add(make_brief("fenced", "brief_links", {"swallow_reply", "cut_links"})).by.resends = true;
+    add_fifo(table, "fifo");
+    add_fifo(table, "read_write");
+    add(make_lost_lock("fifo", "flush", "flush_all"));
     add_redlock(table, "redlock", {"mutual_exclusion", "no_lost_updates"});
     add_redlock(table, "fenced_redlock", {"mutual_exclusion", "truthful_results"});
 

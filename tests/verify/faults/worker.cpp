@@ -100,7 +100,6 @@ void worker::work(guard& held) {
         sleep_for(microseconds{200 + below(800)});
         check_guard(held);
     } while (clock::now() < leaves && held);
-    if (turn_->shared) return;
     if (value) access(true, *value + 1);
 }
 
@@ -125,6 +124,7 @@ void worker::extend(guard& held) {
 // Each name of a multi_lock protects its own register, but accessing the first is enough.
 std::optional<std::int64_t> worker::access(bool writes, std::int64_t value) {
     if (turn_->is_permit) return std::nullopt;  // a semaphore protects no register
+    if (turn_->shared) return std::nullopt;     // a reader has no fencing token to show
     record requested{.process = ::getpid(), .operation = op::access, .fence = fence_, .writes = writes, .value = value};
     requested.lock = turn_->names.front();
     requested.attempt = attempt_on(requested.lock);

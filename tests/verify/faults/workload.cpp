@@ -71,6 +71,12 @@ workload::workload(const workload_settings& settings)
 turn workload::next(std::mt19937_64& random) const {
     std::string name = "thing";
     if (settings_.pace == pace::brief) name += std::to_string(now() / (25 * per_ms));
+    const bool reads = settings_.kind == "read_write" && random() % 3 != 0;
+    if (reads) {
+        const read_write_lock lock{redis_, name, {settings_.ttl}};
+        return {
+            .names = {name}, .lock = std::make_shared<read_lock>(lock.read()), .ttl = settings_.ttl, .shared = true};
+    }
     const auto names = settings_.kind == "multi_lock" ? some_names(name, random) : std::vector{name};
     return make_turn(names, settings_.ttl, settings_.limit);
 }
@@ -85,6 +91,8 @@ turn workload::make_turn(const std::vector<std::string>& names, milliseconds ttl
     if (kind == "naive") return turn_on(naive_lock{redis_, name});
     if (kind == "px") return turn_on(px_lock{redis_, name, {ttl}});
     if (kind == "fenced") return turn_on(fenced_lock{redis_, name, {ttl}});
+    if (kind == "fifo") return turn_on(fifo_lock{redis_, name, {ttl}});
+    if (kind == "read_write") return turn_on(read_write_lock{redis_, name, {ttl}}.write());
     if (kind == "multi_lock") return turn_on(multi_lock{redis_, names, {ttl}});
     if (kind == "redlock") return turn_on(redlock{masters_, name, {ttl}});
     if (kind == "fenced_redlock") return turn_on(redlock{masters_, name, {ttl}}.fenced());
