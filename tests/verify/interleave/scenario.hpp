@@ -52,6 +52,9 @@ struct scenario {
     std::string permits{};
     std::vector<std::string> has_no_ttl{};  // keys that have no TTL by design
 
+    // The sorted sets of a queue, which are scored by time. If there are any, the search includes the waiters' polls.
+    std::vector<std::string> tickets{};
+
     free_check is_free{};
     bool busy_only_if_held = false;  // reporting a free lock as busy is a violation
     bool ignores_expiry = false;     // holders do not check their guards

@@ -13,11 +13,13 @@ constexpr std::size_t longest_schedule = 200;  // a schedule with more steps cou
 // This script takes half as long as FLUSHALL, which also returns memory to the operating system.
 constexpr const char* delete_all_keys = "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end";
 
-// Simulates ARGV[1] milliseconds passing on the server, where ARGV[2] is the sorted set of holders. The fencing token
-// keys must not expire, because the server's clock does not advance.
+// Simulates ARGV[1] milliseconds passing on the server, where the other arguments are sorted sets of times. The fencing
+// token keys must not expire, because the server's clock does not advance.
 constexpr const char* shorten_expiries = R"lua(
 local time = tonumber(ARGV[1])
-for _, member in ipairs(redis.call('ZRANGE', ARGV[2], 0, -1)) do redis.call('ZINCRBY', ARGV[2], -time, member) end
+for i = 2, #ARGV do
+  for _, member in ipairs(redis.call('ZRANGE', ARGV[i], 0, -1)) do redis.call('ZINCRBY', ARGV[i], -time, member) end
+end
 for _, key in ipairs(redis.call('KEYS', '*')) do
   local left = redis.call('PTTL', key)
   if left >= 0 and not key:find(':fences$') then redis.call('PEXPIRE', key, left - time) end
@@ -65,6 +67,7 @@ outcome scheduler::run(const chooser& choose, bool draws) {
     for (auto possible = steps_and_faults(); should_continue() && !possible.empty(); possible = steps_and_faults()) {
         outcome_.schedule.push_back(possible.at(choose(possible)));
         perform(outcome_.schedule.back());
+        if (!setup_.tickets.empty() && should_continue()) skip_to_next_poll();
         if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("the schedule never ends");
     }
     if (should_continue()) let_waiters_finish();
@@ -151,13 +154,24 @@ void scheduler::perform(const choice& next) {
     client.perform(next.kind);
 }
 
+// If all live clients sleep, none of them holds the lock, so this time is no fault and excuses no lost lease.
+void scheduler::skip_to_next_poll() {
+    const auto time = time_until_first_timer();
+    if (!time || !steps().empty()) return;
+    const bool had_time_passed = shared_.has_time_passed;
+    pass_time(time, "all clients sleep");
+    shared_.has_time_passed = had_time_passed;
+}
+
 // Time advances in half seconds plus a margin, so that timers that are almost simultaneous fire together.
 void scheduler::pass_time(std::optional<clock::duration> time, const std::string& remark) {
     outcome_.is_redundant = !time;
     if (!time) return;
     if (shared_.picture) shared_.picture->add_remark("TIME PASSES: " + remark);
     const milliseconds rounded = std::max<std::int64_t>((*time + 490ms) / 500ms, 0) * 500ms + 20ms;
-    shared_.raw.checked_command({"EVAL", shorten_expiries, "0", std::to_string(rounded.count()), setup_.permits});
+    testing::command_args shorten{"EVAL", shorten_expiries, "0", std::to_string(rounded.count()), setup_.permits};
+    shorten.insert(shorten.end(), setup_.tickets.begin(), setup_.tickets.end());
+    shared_.raw.checked_command(shorten);
     advance_virtual_clock(rounded);
     shared_.has_time_passed = true;
     for (const auto& client : workers_)

@@ -62,6 +62,7 @@ private:
 
     // Performing a choice.
     void perform(const choice& next);
+    void skip_to_next_poll();
     void pass_time(std::optional<clock::duration> time, const std::string& remark);
     [[nodiscard]] std::optional<clock::duration> time_until_first_timer() const;
     [[nodiscard]] std::optional<clock::duration> time_until_first_expiry();

@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 #include <poll.h>
+#include <pthread.h>
 
 #include "support/seed.hpp"
 
@@ -42,6 +43,8 @@ void restart_token_sequence() { token_jitter.seed(testing::seed("token jitter"))
                                                  const sigset_t* mask) __asm__("ppoll");
 [[gnu::visibility("default")]] int stepped_poll(pollfd* entries, nfds_t count, int timeout) __asm__("poll");
 [[gnu::visibility("default")]] int stepped_getentropy(unsigned char* bytes, std::size_t size) __asm__("getentropy");
+[[gnu::visibility("default")]] int stepped_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t which,
+                                                     const timespec* until) __asm__("pthread_cond_clockwait");
 
 // An owner token affects a schedule in two ways: Redis sorts members with equal scores by it, and the library derives
 // its retry jitter from the last byte. A counter followed by a seeded byte keeps tokens unique and both repeatable.
@@ -75,6 +78,17 @@ int stepped_poll(pollfd* entries, nfds_t count, int timeout) {
         return original<decltype(&stepped_poll)>("poll")(entries, count, timeout);
     const timespec limit{timeout / 1'000, timeout % 1'000 * 1'000'000};
     return stepped_ppoll(entries, count, &limit, nullptr);
+}
+
+// A waiter sleeps here between its polls. It is its client's only thread, so nobody else needs the mutex or notifies
+// it.
+int stepped_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t which, const timespec* until) {
+    if (current_thread == nullptr)
+        return original<decltype(&stepped_clockwait)>("pthread_cond_clockwait")(condition, mutex, which, until);
+    const clock::time_point end{std::chrono::seconds{until->tv_sec} + std::chrono::nanoseconds{until->tv_nsec}};
+    while (virtual_now() < end)
+        current_thread->stop(end);
+    return ETIMEDOUT;
 }
 
 stepped_thread::~stepped_thread() {

@@ -3,8 +3,8 @@
 //     thread.start([&] { lock.try_acquire(); });       // returns when the client waits for its reply, or has ended
 //     thread.resume();                                 // the client reads what has arrived, and runs to its next stop
 //
-// The library has no hook for this, so the test program interposes clock_gettime(), getentropy(), poll() and ppoll().
-// Other threads get the real functions.
+// The library has no hook for this, so the test program interposes clock_gettime(), getentropy(), poll(), ppoll()
+// and pthread_cond_clockwait(). Other threads get the real functions.
 //
 // The caller and the client never run at the same time. The program aborts if a client runs for a minute without
 // blocking.

@@ -21,7 +21,7 @@ void worker::reset() {
     tokens_.clear();
     late_request_.reset();
     has_begun_ = leaves_with_next_request_ = false;
-    fault_count_ = 0;
+    request_count_ = fault_count_ = 0;
 }
 
 void worker::run(const body& work) {
@@ -137,6 +137,7 @@ void worker::perform(action next) {
 
 void worker::send_request(action next) {
     auto outgoing = gate_.take_request();
+    ++request_count_;
     if (std::exchange(leaves_with_next_request_, false)) shared_.holders.leave(number_);
     for (const auto& owner : tokens_in(outgoing.bytes))
         if (tokens_.insert(owner).second) shared_.holders.begin_acquire(number_);

@@ -69,6 +69,7 @@ public:
     [[nodiscard]] std::string letter() const { return {static_cast<char>('A' + number_)}; }
     [[nodiscard]] bool is_alive() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
     [[nodiscard]] bool is_asleep() const { return is_alive() && !can(action::step); }
+    [[nodiscard]] int request_count() const { return request_count_; }
     [[nodiscard]] bool has_begun() const { return has_begun_; }
     [[nodiscard]] clock::time_point wakes_at() const { return thread_.wakes_at(); }
 
@@ -95,6 +96,7 @@ private:
     std::optional<gate::client_request> late_request_;
     clock::time_point valid_until_{};
     bool leaves_with_next_request_ = false;
+    int request_count_ = 0;
     int fault_count_ = 0;     // requests and replies that were lost or delayed
     bool has_begun_ = false;  // the client code starts at the first step
     bool has_crashed_ = false;
