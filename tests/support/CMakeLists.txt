@@ -9,7 +9,6 @@ add_library(
   faults.cpp
   holders.cpp
   raw_client.cpp
-  real_proxy.cpp
   redis_server.cpp
   resp.cpp
   sentinel_set.cpp
