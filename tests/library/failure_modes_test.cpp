@@ -91,6 +91,42 @@ TEST_F(FailureMode, MultiLockIsStarvedByOverlappingSingleLocks) {
     }
 }
 
+TEST_F(FailureMode, PxLockLetsItsLastHolderOvertakeAWaiter) {
+    const auto overtakes = [&]<class Lock>(const Lock& greedy, const Lock& patient) {
+        auto held = greedy.acquire();
+        auto wait = std::async(std::launch::async, [&] { return patient.acquire(); });
+        std::this_thread::sleep_for(500ms);
+        proxy.hold(named("SET|EVAL"));
+        EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+        held.release();
+        const bool has_overtaken = !greedy.try_acquire().empty();
+        proxy.forward_held();
+        return has_overtaken;
+    };
+    EXPECT_TRUE(overtakes(px_lock{redis, "first"}, px_lock{proxied, "first"}));
+    EXPECT_FALSE(overtakes(fifo_lock{redis, "second"}, fifo_lock{proxied, "second"}));
+}
+
+TEST_F(FailureMode, FifoLockIsStalledByAPausedWaiter) {
+    const fifo_lock lock{redis, "thing"};
+    auto held = lock.acquire();
+    proxy.hold_reply("BLPOP");
+    auto wait = std::async(std::launch::async, [&] { return fifo_lock{proxied, "thing"}.acquire(); });
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+    held.release();
+    EXPECT_TRUE(lock.try_acquire().empty());
+    EXPECT_FALSE(lock.holder());
+    EXPECT_TRUE(lock.try_acquire_for(2'500ms));
+    proxy.forward_held();
+    EXPECT_TRUE(wait.get());
+}
+
+TEST_F(FailureMode, ReaderThatAsksToWriteWaitsForItself) {
+    const read_write_lock lock{redis, "thing"};
+    const auto reading = lock.read().acquire();
+    EXPECT_TRUE(lock.write().try_acquire_for(1s).empty());
+}
+
 // The first client has two of three masters. One of those forgets it, and forms a majority with the third.
 TEST_F(FailureMode, RedlockIsGrantedTwiceAfterAnImmediateRestart) {
     redis_server forgetful, third;

@@ -13,6 +13,10 @@ static_assert(!std::is_constructible_v<bool, guard>, "a temporary guard would re
 template <class Lock>
 class Primitive : public library_fixture {
 protected:
+    static constexpr bool is_reader = std::is_same_v<Lock, read_lock>;
+    static constexpr bool has_queue = is_reader || std::is_same_v<Lock, fifo_lock>;
+    using rival_type = std::conditional_t<is_reader, fifo_lock, Lock>;
+
     [[nodiscard]] static Lock make_on(const connection& through, const lock_options& options = {},
                                       const std::string& name = "thing") {
         if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
@@ -22,8 +26,15 @@ protected:
         else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
     }
 
+    /// Returns a primitive that excludes this one.
+    [[nodiscard]] static rival_type make_rival_on(const connection& through, const lock_options& options = {}) {
+        if constexpr (is_reader) return {through, "thing", options};
+        else return make_on(through, options);
+    }
+
     /// Matches the command whose reply tells the next attempt that it has succeeded.
     [[nodiscard]] static command_match grant() {
+        if (has_queue) return matching_regex("must_wait");
         if (is_atomic_semaphore) return matching_regex("ZCOUNT");
         if (is_multi_lock || std::is_same_v<Lock, fenced_lock>) return matching_regex("'NX'");
         return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, clock_semaphore> ? 1 : 2, "EXEC");
@@ -36,18 +47,20 @@ protected:
     static constexpr bool is_lock = !std::is_base_of_v<counting_semaphore, Lock>;
     static constexpr bool is_multi_lock = std::is_same_v<Lock, multi_lock>;
     static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, atomic_semaphore>;
-    const Lock lock = make_on(proxied), rival = make_on(redis);
+    const Lock lock = make_on(proxied), direct = make_on(redis);
+    const rival_type rival = make_rival_on(redis);
     const std::string quoted_key = '"' + lock.main_key() + (is_multi_lock ? ", lock:thing too" : "") + '"';
 };
-using all_primitives = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
-                                        fair_semaphore, guarded_semaphore, atomic_semaphore, redlock>;
+using all_primitives =
+    ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, fifo_lock, read_lock, clock_semaphore,
+                     fair_semaphore, guarded_semaphore, atomic_semaphore, redlock>;
 TYPED_TEST_SUITE(Primitive, all_primitives);
 
 // A redlock accepts fewer adapters, reports its events to the quorum, and does not repeat a claim that took too long.
 template <class Lock>
 class ServerPrimitive : public Primitive<Lock> {};
-using on_one_server = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
-                                       fair_semaphore, guarded_semaphore, atomic_semaphore>;
+using on_one_server = ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, fifo_lock, read_lock,
+                                       clock_semaphore, fair_semaphore, guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(ServerPrimitive, on_one_server);
 
 TYPED_TEST(ServerPrimitive, ExcludesOthersUntilItsGuardIsDestroyed) {
@@ -81,7 +94,7 @@ TYPED_TEST(Primitive, IsSharedByMoreThreadsThanThereAreContexts) {
         EXPECT_TRUE(this->is_free());
         const bool has_known_race =
             std::is_same_v<TypeParam, clock_semaphore> || std::is_same_v<TypeParam, fair_semaphore>;
-        if (has_known_race) continue;
+        if (has_known_race || this->is_reader) continue;
         EXPECT_EQ(this->raw.get("count"), "30");
     }
 }
@@ -92,7 +105,7 @@ TYPED_TEST(ServerPrimitive, WorksThroughAClientThatResendsEveryCommand) {
     })};
     auto held = this->make_on(resending).try_acquire();
     EXPECT_TRUE(held.extend());
-    EXPECT_TRUE(this->make_on(resending).try_acquire().empty());
+    EXPECT_TRUE(this->make_rival_on(resending).try_acquire().empty());
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_TRUE(this->is_free());
 }
@@ -101,8 +114,8 @@ TYPED_TEST(Primitive, IsExtendedAndReleasedByItsTokenInAnotherProcess) {
     const auto detached = this->lock.acquire().detach();
     EXPECT_EQ(this->rival.try_acquire().detach(), "");
     child_process child{[&] {
-        EXPECT_TRUE(this->rival.extend(detached));
-        EXPECT_EQ(this->rival.release(detached), release_result::released);
+        EXPECT_TRUE(this->direct.extend(detached));
+        EXPECT_EQ(this->direct.release(detached), release_result::released);
     }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
     EXPECT_FALSE(this->lock.extend(detached));
@@ -115,8 +128,8 @@ TYPED_TEST(Primitive, IgnoresAStaleEmptyOrForeignToken) {
     auto held = this->lock.acquire();
     auto other = this->make_on(this->redis, {}, "other").acquire();
     for (const auto& wrong : {stale, ""s, other.owner_token()}) {
-        EXPECT_FALSE(this->rival.extend(wrong));
-        EXPECT_NE(this->rival.release(wrong), release_result::released);
+        EXPECT_FALSE(this->direct.extend(wrong));
+        EXPECT_NE(this->direct.release(wrong), release_result::released);
     }
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(other.release(), release_result::released);
@@ -144,7 +157,8 @@ TYPED_TEST(Primitive, ServesTheThreadsOfAConnectionInOrder) {
         }
         held.release();
     }
-    EXPECT_EQ(this->raw.get("order"), "01234");
+    if (this->is_reader) EXPECT_EQ(this->raw.get("order").value().size(), 5U) << "readers enter together";
+    else EXPECT_EQ(this->raw.get("order"), "01234");
 }
 
 TYPED_TEST(Primitive, StopsWaitingOnRequest) {
@@ -152,7 +166,7 @@ TYPED_TEST(Primitive, StopsWaitingOnRequest) {
     const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});
     const std::stop_source stop;
     const auto stopper = call_after(500ms, [source = stop]() mutable { source.request_stop(); });
-    EXPECT_TRUE(takes_between(400ms, 700ms,
+    EXPECT_TRUE(takes_between(400ms, this->has_queue ? 800ms : 700ms,
                               [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(2h, stop.get_token()).empty()); }));
 
     this->proxy.forget_commands();
@@ -211,7 +225,7 @@ TYPED_TEST(ServerPrimitive, ReportsEachEndOfAHoldOnce) {
     EXPECT_EQ(events_of([&](guard&) { this->raw.flush(); }), "release_expired");
     EXPECT_EQ(events_of(lose), "lease_lost release_expired");
     EXPECT_EQ(events_of([&](guard& held) { lose(held), held.abandon(); }), "lease_lost release_expired");
-    if (this->is_lock) {
+    if (this->is_lock && !this->is_reader) {
         const auto commit = [](guard& held) { return held.commit({{"INCR", "done"}}); };
         const auto steal = [&](guard&) { this->raw.checked_command({"SET", this->lock.main_key(), "another"}); };
         const auto commit_too_late = [&](guard& held) {
@@ -251,7 +265,7 @@ TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
 
 TYPED_TEST(ServerPrimitive, TellsWhoHoldsItIfItIsALockWithOneKey) {
     constexpr bool has_holder = requires(TypeParam primitive) { primitive.holder(); };
-    static_assert(has_holder == (TestFixture::is_lock && !TestFixture::is_multi_lock));
+    static_assert(has_holder == (TestFixture::is_lock && !TestFixture::is_multi_lock && !TestFixture::is_reader));
     if constexpr (has_holder) {
         EXPECT_FALSE(this->lock.holder());
         const auto held = this->rival.acquire();
@@ -283,12 +297,12 @@ TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
 }
 
 TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
-    auto held = this->rival.acquire();
+    auto held = this->direct.acquire();
     this->server.sigkill();
     EXPECT_TRUE(fails_with(errc::connect_failed, this->quoted_key, [&] { return held.extend(); }));
     EXPECT_TRUE(held);
     EXPECT_EQ(held.release(), release_result::unknown);
-    const auto failure = error_of([&] { return this->rival.acquire(); });
+    const auto failure = error_of([&] { return this->direct.acquire(); });
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
     EXPECT_FALSE(failure.in_doubt());
 }
@@ -306,7 +320,7 @@ TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
 }
 
 TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
-    auto held = this->rival.acquire();
+    auto held = this->direct.acquire();
     this->server.restart();
     EXPECT_FALSE(held.extend());
     EXPECT_EQ(held.release(), release_result::expired);
@@ -338,7 +352,7 @@ TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
 }
 
 TYPED_TEST(Primitive, BacksOffDuringALongWait) {
-    const auto held = this->make_on(this->redis, {1h}).acquire();
+    const auto held = this->make_rival_on(this->redis, {1h}).acquire();
     const auto waiter = this->make_on(this->proxied, {1h});
     EXPECT_TRUE(waiter.try_acquire().empty());
     this->proxy.forget_commands();
@@ -346,8 +360,8 @@ TYPED_TEST(Primitive, BacksOffDuringALongWait) {
     const auto commands_per_attempt = this->proxy.commands().size();
     EXPECT_TRUE(waiter.try_acquire_for(10s).empty());
     const auto attempts = this->proxy.commands().size() / commands_per_attempt;
-    EXPECT_GE(attempts, 330U) << "a pause that doubles gives about 270";
-    EXPECT_LE(attempts, 500U);
+    EXPECT_GE(attempts, this->has_queue ? 20U : 330U) << "a pause that doubles gives about 270";
+    EXPECT_LE(attempts, this->has_queue ? 80U : 500U);
 }
 
 TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
@@ -393,7 +407,7 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
     for (const std::string bytes :
          {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
         const auto is_release = [](const seen_command& seen) {
-            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT|'NX'")(seen);
+            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT|'NX'|must_wait")(seen);
         };
         const fake_server fake{
             [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};
@@ -404,24 +418,25 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
 
 template <class Lock>
 class Lease : public Primitive<Lock> {};
-using with_ttl = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore, fair_semaphore,
-                                  guarded_semaphore, atomic_semaphore, redlock>;
+using with_ttl = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, fifo_lock, read_lock, clock_semaphore,
+                                  fair_semaphore, guarded_semaphore, atomic_semaphore, redlock>;
 TYPED_TEST_SUITE(Lease, with_ttl);
 
 template <class Lock>
 class ServerLease : public Primitive<Lock> {};
-using with_ttl_on_one_server = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, clock_semaphore,
-                                                fair_semaphore, guarded_semaphore, atomic_semaphore>;
+using with_ttl_on_one_server = ::testing::Types<timeout_lock, px_lock, fenced_lock, multi_lock, fifo_lock, read_lock,
+                                                clock_semaphore, fair_semaphore, guarded_semaphore, atomic_semaphore>;
 TYPED_TEST_SUITE(ServerLease, with_ttl_on_one_server);
 
 TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
-    const auto brief = this->make_on(this->redis, {.ttl = 1s, .margin = 500ms, .poll = 100ms});
+    const auto brief = this->make_on(this->redis, {.ttl = 1s, .margin = 500ms});
     auto held = brief.acquire();
     std::this_thread::sleep_for(500ms);
     EXPECT_FALSE(held);
     EXPECT_FALSE(held.extend());
-    EXPECT_TRUE(brief.try_acquire().empty());
-    EXPECT_TRUE(brief.try_acquire_for(1s));
+    const auto other = this->make_rival_on(this->redis, {.ttl = 1s, .poll = 100ms});
+    EXPECT_TRUE(other.try_acquire().empty());
+    EXPECT_TRUE(other.try_acquire_for(1s));
 }
 
 TYPED_TEST(ServerLease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
@@ -470,7 +485,7 @@ TYPED_TEST(Lease, OutlastsItsTtlIfItIsExtended) {
         std::this_thread::sleep_for(500ms);
         EXPECT_TRUE(held.extend());
     }
-    EXPECT_TRUE(brief.try_acquire().empty());
+    EXPECT_TRUE(this->make_rival_on(this->redis, {1s}).try_acquire().empty());
 }
 
 TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {

@@ -22,7 +22,7 @@ protected:
     /// Returns a thread that has not made an attempt yet.
     thread& arrive(key_list keys = {"a"}, std::int64_t limit = 1, milliseconds max_poll = 50ms) {
         const auto& kept = key_lists.emplace_back(std::move(keys));
-        return threads.emplace_back(wait_terms{kept, limit, {1ms, max_poll}, max_requests});
+        return threads.emplace_back(wait_terms{kept, limit, {1ms, max_poll}, max_requests, has_tickets});
     }
 
     /// Returns a thread whose first attempt has found the lock busy.
@@ -53,6 +53,7 @@ protected:
     static constexpr milliseconds pause{2};
     static constexpr bool acquired = true, gave_up = false;
     int max_requests = 16;
+    bool has_tickets = false;
     clock::time_point now{1h};
     std::deque<key_list> key_lists;
     std::deque<thread> threads;
@@ -259,6 +260,54 @@ TEST_F(QueuePolicy, DoesNotCountAnAttemptAfterAReleaseAsAPoll) {
     ASSERT_TRUE(attempts(polling));
     release({"b"});
     EXPECT_TRUE(attempts(woken));
+}
+
+TEST_F(QueuePolicy, SeparatesThreadsWithTicketsFromThoseWithout) {
+    join();
+    has_tickets = true;
+    EXPECT_FALSE(policy.join_if_busy(arrive(), now));
+}
+
+TEST_F(QueuePolicy, LetsEachNewFrontTakeItsTicketAtOnce) {
+    has_tickets = true;
+    auto &first = join(), &second = join();
+    EXPECT_TRUE(waits_for_notification(second));
+    ASSERT_TRUE(attempts(first));
+    policy.leave(first, acquired, now);
+    ASSERT_TRUE(attempts(second));
+    find_busy(second);
+    EXPECT_EQ(sleep_of(second), pause);
+}
+
+TEST_F(QueuePolicy, NeverHoldsBackAThreadWithATicket) {
+    has_tickets = true;
+    auto& front = join();
+    ASSERT_TRUE(attempts(front));
+    now += 1s;
+    find_busy(front);
+    release();
+    EXPECT_TRUE(attempts(front));
+}
+
+TEST_F(QueuePolicy, LetsAThreadRenewItsTicketBehindAnother) {
+    has_tickets = true;
+    auto &stalled = join(), &second = join();
+    ASSERT_TRUE(attempts(stalled));
+    now += 250ms;
+    ASSERT_TRUE(attempts(second));
+    find_busy(stalled);
+    find_busy(second);
+    now += pause;
+    EXPECT_TRUE(attempts(second));
+}
+
+TEST_F(QueuePolicy, SparesANewReaderTheQueueWhileReadersAreAdmitted) {
+    has_tickets = true;
+    auto &first = join({"a"}, 4), &second = join({"a"}, 4);
+    EXPECT_TRUE(policy.join_if_busy(arrive({"a"}, 4), now));
+    policy.leave(first, acquired, now);
+    policy.leave(second, acquired, now);
+    EXPECT_FALSE(policy.join_if_busy(arrive({"a"}, 4), now));
 }
 
 }  // namespace

@@ -6,3 +6,6 @@ std::string take(const tranca::px_lock& lock) { return lock.acquire().owner_toke
 
 // Diagnostic: error: .*a semaphore has several holders
 void adapt(const tranca::atomic_semaphore& permits) { const tranca::lockable adapter{permits}; }
+
+// Diagnostic: error: .*a read lock has several holders
+void adapt(const tranca::read_write_lock& prices) { const tranca::lockable adapter{prices.read()}; }

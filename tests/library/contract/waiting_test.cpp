@@ -44,6 +44,23 @@ INSTANTIATE_FOR_EACH_CONNECTION(Waiting);
 using WaitingWithReconnect = Waiting;
 INSTANTIATE_FOR_CONNECTIONS_WITH(WaitingWithReconnect, can_reconnect);
 
+TEST_P(Waiting, ConnectionsAreServedInOrderByAFifoLock) {
+    auto held = fifo_lock{redis, "ordered", {1min}}.acquire();
+    for (int i = 0; i < 5; ++i) {
+        waits.push_back(start([this, i, own = connect_directly()] {
+            return fifo_lock{*own, "ordered"}.acquire(stop).commit({{"APPEND", "order", i}}).size() == 1;
+        }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] {
+            return inspect({"ZCARD", "lock:ordered:{lock:ordered}:waiters"}) == i + 1;
+        }));
+    }
+    std::this_thread::sleep_for(2s);  // Outlasts a ticket that is not renewed.
+    held.release();
+    for (auto& each : waits)
+        EXPECT_TRUE(each.get());
+    EXPECT_EQ(inspect({"GET", "order"}), "01234");
+}
+
 TEST_P(Waiting, ThreadsAreServedInOrderAndPollAsOne) {
     for (int i = 0; i < 8; ++i)
         waits.push_back(start([this, i] { return lock.acquire().commit({{"APPEND", "order", i}}).size() == 1; }));
