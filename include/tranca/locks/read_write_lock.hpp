@@ -22,7 +22,7 @@ public:
 
 private:
     // Readers whose lock key was deleted have lost their leases, and must not get them back.
-    bool try_claim(detail::claim_requests& redis, const std::string& /*owner*/) const override {
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
         constexpr std::string_view claim = R"lua(
 local lock, readers, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
 local holder = redis.call('GET', lock)
@@ -30,10 +30,12 @@ if not holder and redis.call('ZRANGE', readers, 0, 0)[1] then redis.call('DEL', 
 local place = must_wait(not holder or holder == 'readers')
 if place then return place end
 set_lease(lock, readers, owner, ttl)
-return 'granted'
+return owner
 )lua";
         const auto script = std::string{detail::reader_functions}.append(claim);
-        return redis.claim_in_turn(script, store_as<detail::reader_store>().readers_key).has_value();
+        const auto admitted = redis.claim_in_turn(script, store_as<detail::reader_store>().readers_key);
+        if (admitted && *admitted != owner) throw error(errc::protocol, "expected the reader's own token");
+        return admitted.has_value();
     }
 
     // This limits only how many waiting readers of a connection take tickets at once, so that all of them can block.

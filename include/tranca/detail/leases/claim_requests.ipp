@@ -37,7 +37,8 @@ TRANCA_INLINE std::optional<std::string> claim_requests::claim_in_turn(const std
     const int type = result.native_handle().type;
     if (type == REDIS_REPLY_STRING) return result.text();
     if (type != REDIS_REPLY_ARRAY) throw error(errc::protocol, "expected a grant or a place in the queue");
-    if (ticket_) ticket_->on_queued(result[0].integer(), result[1].succeeded());
+    const auto rank = result[0].integer();
+    if (ticket_) ticket_->on_queued(rank, result[1].succeeded());
     return std::nullopt;
 }
 

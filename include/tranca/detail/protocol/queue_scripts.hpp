@@ -91,7 +91,7 @@ end
 inline constexpr std::string_view queue_without_ticket = R"lua(
 local function must_wait(is_free)
   local first_ticket = redis.call('ZRANGE', KEYS[3], 0, 0)[1]
-  if not is_free or first_ticket then return {} end
+  if not is_free or first_ticket then return {0, 0} end
 end
 )lua";
 
