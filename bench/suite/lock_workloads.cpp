@@ -1,6 +1,6 @@
 // The workloads in which px_lock is compared with raw hiredis and with other libraries. A client stands for one
 // process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely runs on the same
-// host in production.
+// host in production. The hot lock also measures fifo_lock and read_write_lock.
 
 #include <map>
 #include <string>
@@ -70,6 +70,38 @@ bool add_lock_workloads() {
 }
 
 const bool px_locks = add_lock_workloads();
+
+// The write side of a read_write_lock is a fifo_lock, so this class serves for both.
+class queued_lock final : public lock {
+public:
+    explicit queued_lock(const read_write_lock& sides) : read_(sides.read()), write_(sides.write()) {}
+
+    void acquire() override { held_ = write_.acquire(); }
+    void acquire_shared() override { held_ = read_.acquire(); }
+    bool release() override { return held_.release() == release_result::released; }
+
+private:
+    read_lock read_;
+    fifo_lock write_;
+    guard held_;
+};
+
+lock_factory make_queued_client(const client_settings& settings) {
+    const connection redis{settings.servers.front()};
+    return [=](const std::string& name) {
+        return std::make_unique<queued_lock>(read_write_lock{redis, name, {.ttl = settings.lease}});
+    };
+}
+
+bool add_queued(const std::string& name, lock_type type) {
+    auto spec = lock_workloads.at(name);
+    spec.type = type;
+    return add_with_redisson(name, spec, type == lock_type::fifo ? "fifo_lock" : "read_write_lock", make_queued_client);
+}
+
+const bool queued_locks =
+    add_queued("hot_lock_1x256", lock_type::fifo) && add_queued("hot_lock_4x16", lock_type::fifo) &&
+    add_queued("hot_lock_64x1", lock_type::fifo) && add_queued("hot_lock_64x1", lock_type::read_write);
 
 }  // namespace
 }  // namespace tranca::bench

@@ -22,6 +22,9 @@ public:
     /// Blocks until the lock is acquired.
     virtual void acquire() = 0;
 
+    /// Blocks until the lock is acquired for reading, which only a read-write lock lets several threads do at once.
+    virtual void acquire_shared() { acquire(); }
+
     /// Releases the lock, and returns false if its lease had already expired.
     virtual bool release() = 0;
 

@@ -34,10 +34,12 @@ std::string sanitized(std::string text) {
     return text.substr(text.size() - std::min(text.size(), max_quoted_length));
 }
 
-const char* name_of(pattern kind) {
-    if (kind == pattern::hand_overs) return "hand_overs";
-    if (kind == pattern::turns) return "turns";
-    if (kind == pattern::updates) return "updates";
+const char* name_of(const workload& spec) {
+    if (spec.type == lock_type::fifo) return "fifo_turns";
+    if (spec.type == lock_type::read_write) return "read_write_turns";
+    if (spec.kind == pattern::hand_overs) return "hand_overs";
+    if (spec.kind == pattern::turns) return "turns";
+    if (spec.kind == pattern::updates) return "updates";
     return "cycles";
 }
 
@@ -73,9 +75,8 @@ outcome peer::run_workload(const trial& run, stopwatch& timer) {
     for (const auto& server : run.servers)
         ports += (ports.empty() ? "" : " ") + std::to_string(server.port);
     process().write_line(ports);
-    process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(spec.kind), spec.threads, spec.clients,
-                                     spec.names, spec.section.count(), spec.lease.count(), spec.operations,
-                                     run.name_prefix));
+    process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(spec), spec.threads, spec.clients, spec.names,
+                                     spec.section.count(), spec.lease.count(), spec.operations, run.name_prefix));
     expect("start");
     timer.start();
     process().write_line("ok");

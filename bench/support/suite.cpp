@@ -181,6 +181,16 @@ bool add_with_peers(const std::string& name, const workload& spec, const std::ve
     return true;
 }
 
+bool add_with_redisson(const std::string& name, const workload& spec, const std::string& title,
+                       const decltype(library::make_client)& make_client) {
+    const auto peer_benchmark = name + "/redisson_" + title;
+    for (auto& subject : peers()) {
+        if (subject.name() != "redisson") continue;
+        add_workload(peer_benchmark, spec, std::bind_front(measure_peer, std::ref(subject), peer_benchmark));
+    }
+    return add(name, spec, {{"tranca_" + title, make_client}});
+}
+
 registration add_function(const std::string& name,
                           std::function<void(benchmark::State&, const std::string& prefix)> run) {
     const auto run_once = [name, run](benchmark::State& state) {

@@ -28,6 +28,10 @@ bool add(const std::string& name, const workload& spec, const std::vector<librar
 /// Calls add(), and also registers NAME/PEER for each peer. Only redis-plus-plus runs on several masters.
 bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
+/// Registers NAME/tranca_TITLE, and NAME/redisson_TITLE because no other peer has more than one type of lock.
+bool add_with_redisson(const std::string& name, const workload& spec, const std::string& title,
+                       const decltype(library::make_client)& make_client);
+
 /// A pointer to Google Benchmark's class Benchmark, whose namespace depends on the version.
 using registration = decltype(benchmark::RegisterBenchmark("", std::declval<void (*)(benchmark::State&)>()));
 

@@ -75,12 +75,12 @@ private:
     void contend(lock& subject, std::size_t thread) {
         auto& holders = holders_[thread % holders_.size()];
         // Connects and loads the scripts before timing starts.
-        if (spec_.kind == pattern::turns) take_turn(subject, holders, 0us);
+        if (spec_.kind == pattern::turns) take_turn(subject, holders, 0us, 0);
         else cycle(subject, holders);
         ready_.count_down();
         started_.wait();
-        while (begun_++ < spec_.operations) {
-            const auto latency = spec_.kind == pattern::turns ? take_turn(subject, holders, spec_.section)
+        for (auto number = begun_++; number < spec_.operations; number = begun_++) {
+            const auto latency = spec_.kind == pattern::turns ? take_turn(subject, holders, spec_.section, number)
                                                               : timed_cycle(subject, holders);
             latencies_us_[thread].push_back(microseconds_of(latency));
         }
@@ -88,14 +88,20 @@ private:
         timer_stopped_.wait();  // Exiting 512 threads takes milliseconds, which must not be measured.
     }
 
-    // Returns the time spent waiting.
-    clock::duration take_turn(lock& subject, std::atomic<int>& holders, std::chrono::microseconds work) {
+    // Returns the time spent waiting. A writer counts for as many holders as there are threads, so nobody fits beside
+    // it.
+    clock::duration take_turn(lock& subject, std::atomic<int>& holders, std::chrono::microseconds work,
+                              std::int64_t number) {
+        const bool is_reader = spec_.type == lock_type::read_write && number % 10 != 0;
+        const int weight = is_reader ? 1 : spec_.threads;
         const auto start = clock::now();
-        subject.acquire();
+        if (is_reader) subject.acquire_shared();
+        else subject.acquire();
         const auto wait = clock::now() - start;
-        if (++holders > 1) ++overlaps_;
+        const int others = holders.fetch_add(weight);
+        if (others + weight > spec_.threads) ++overlaps_;
         std::this_thread::sleep_for(work);
-        --holders;
+        holders -= weight;
         if (!subject.release()) ++lost_;
         std::this_thread::sleep_for(10 * work);
         return wait;

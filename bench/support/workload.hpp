@@ -26,6 +26,13 @@ enum class pattern {
     turns,
 };
 
+/// The lock that a variant of pattern::turns calls for.
+enum class lock_type {
+    any,
+    fifo,
+    read_write,  ///< Every tenth turn writes, and the others read.
+};
+
 struct workload {
     pattern kind = pattern::cycles;
     int threads = 1;                                ///< The number of threads (cycles only).
@@ -36,6 +43,7 @@ struct workload {
     deployment servers = deployment::single;
     std::size_t silent_servers = 0;  ///< How many of the last servers are frozen while the timer runs.
     std::int64_t operations = 0;     ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
+    lock_type type = lock_type::any;
 };
 
 /// One run of a workload.

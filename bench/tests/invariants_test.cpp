@@ -51,6 +51,11 @@ TEST_F(Workload, CyclesDetectMutualExclusionViolation) {
     EXPECT_TRUE(finds_overlaps({.threads = 4, .section = 10us, .operations = 2000}));
 }
 
+TEST_F(Workload, TurnsDetectAReaderBesideTheOnlyWriter) {
+    EXPECT_TRUE(finds_overlaps(
+        {.kind = pattern::turns, .threads = 4, .section = 2ms, .operations = 10, .type = lock_type::read_write}));
+}
+
 TEST_F(Workload, HandOversDetectMutualExclusionViolation) {
     EXPECT_TRUE(finds_overlaps({.kind = pattern::hand_overs, .operations = 10}));
 }

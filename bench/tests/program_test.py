@@ -102,6 +102,11 @@ class WholeSuite(unittest.TestCase):
         for row in "1 x 256, px_lock", "4 x 16, px_lock", "64 x 1, px_lock, polling every 5 ms":
             self.assertRegex(report, row + r"[ *]+\d+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
 
+    def test_report_shows_the_locks_with_a_queue(self):
+        report = summarize(self.addCleanup, json.loads(self.path.read_text()))
+        for row in "1 x 256, fifo_lock", "64 x 1, fifo_lock", "64 x 1, read_write_lock, 90% readers":
+            self.assertRegex(report, row + r"[ *]+[\d,]+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
+
     def test_report_divides_the_throughput_of_tranca_by_that_of_the_baseline(self):
         document = json.loads(self.path.read_text())
         for run in document["benchmarks"]:

@@ -1,4 +1,4 @@
-// Benchmarks Redisson's RLock with a port of ../../support/workload.cpp. ../README.md describes the protocol.
+// Benchmarks Redisson's locks with a port of ../../support/workload.cpp. ../README.md describes the protocol.
 
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.nio.NioEventLoopGroup;
@@ -88,21 +88,30 @@ public class Peer {
         return thread;
     }
 
+    RLock exclusiveLock(RedissonClient client, String name) {
+        return switch (pattern) {
+            case "fifo_turns" -> client.getFairLock(name);
+            case "read_write_turns" -> client.getReadWriteLock(name).writeLock();
+            default -> client.getLock(name);
+        };
+    }
+
     /** Returns the latency of one operation, after the pause that follows it in the pattern "turns". */
-    long cycle(RLock lock, AtomicInteger holders, RBucket<String> counter, long section) {
+    long cycle(RLock lock, int weight, AtomicInteger holders, RBucket<String> counter, long section) {
         long start = System.nanoTime();
         lock.lock();
         long wait = System.nanoTime() - start;
-        if (holders.incrementAndGet() > 1) overlaps.incrementAndGet();
-        if (pattern.equals("turns")) LockSupport.parkNanos(section);
+        int others = holders.getAndAdd(weight); // A writer weighs as much as all threads, and a reader 1.
+        if (others + weight > threads) overlaps.incrementAndGet();
+        if (pattern.endsWith("turns")) LockSupport.parkNanos(section);
         while (System.nanoTime() - start < wait + section) {}
         if (pattern.equals("updates")) {
             String value = Objects.requireNonNullElse(counter.get(), "0"); // The warm-up starts without a counter.
             counter.set(Long.toString(Long.parseLong(value) + 1));
         }
-        holders.decrementAndGet();
+        holders.addAndGet(-weight);
         release(lock);
-        if (!pattern.equals("turns")) return System.nanoTime() - start;
+        if (!pattern.endsWith("turns")) return System.nanoTime() - start;
         LockSupport.parkNanos(10 * section);
         return wait;
     }
@@ -116,15 +125,20 @@ public class Peer {
         Semaphore started = new Semaphore(0), timed = new Semaphore(0);
         List<Thread> contenders = new ArrayList<>();
         for (int i = 0; i < threads; ++i) {
-            RLock lock = clients.get(i % clientCount).getLock(prefix + i % names);
+            RLock lock = exclusiveLock(clients.get(i % clientCount), prefix + i % names);
+            RLock readLock = clients.get(i % clientCount).getReadWriteLock(prefix + i % names).readLock();
             RBucket<String> counter = clients.get(i % clientCount).getBucket(prefix + "counter");
             AtomicInteger holders = holdersOfName.get(i % names);
             List<Long> latencies = latencyNanos.get(i);
             contenders.add(startThread(() -> {
-                cycle(lock, holders, counter, 0);
+                cycle(lock, threads, holders, counter, 0);
                 ready.countDown();
                 started.acquireUninterruptibly();
-                while (begun.getAndIncrement() < operations) latencies.add(cycle(lock, holders, counter, sectionNanos));
+                for (int number = begun.getAndIncrement(); number < operations; number = begun.getAndIncrement()) {
+                    boolean isReader = pattern.equals("read_write_turns") && number % 10 != 0;
+                    if (isReader) latencies.add(cycle(readLock, 1, holders, counter, sectionNanos));
+                    else latencies.add(cycle(lock, threads, holders, counter, sectionNanos));
+                }
                 finished.countDown();
                 timed.acquireUninterruptibly();
             }));
@@ -171,7 +185,7 @@ public class Peer {
     /** Runs the workload and returns the result line of the protocol. */
     String run() throws InterruptedException {
         switch (pattern) {
-            case "cycles", "updates", "turns" -> cycles();
+            case "cycles", "updates", "turns", "fifo_turns", "read_write_turns" -> cycles();
             case "hand_overs" -> handOvers();
             default -> throw new IllegalArgumentException("unknown pattern " + pattern);
         }
@@ -187,7 +201,8 @@ public class Peer {
     static void warmUp(String prefix) throws InterruptedException {
         List<String> requests = List.of(
                 "cycles 64 1 64 0 120000 50000", "cycles 4 4 1 10 120000 5000", "hand_overs 1 1 500 0 120000 2000",
-                "cycles 1 1 1 0 120000 10000", "updates 1 1 1 0 120000 5000");
+                "cycles 1 1 1 0 120000 10000", "updates 1 1 1 0 120000 5000",
+                "fifo_turns 4 4 1 0 10000 2000", "read_write_turns 4 4 1 0 10000 2000");
         for (int round = 0; round < 2; ++round)
             for (String request : requests) new Peer(request + " " + prefix, event -> {}).run();
     }
