@@ -22,10 +22,13 @@
 #include <future>
 #include <iomanip>
 #include <iostream>
+#include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <thread>
 
+#include <tranca/adapters/pool.hpp>
 #include <tranca/tranca.hpp>
 
 using namespace std::chrono_literals;
@@ -77,9 +80,9 @@ public:
 
     connection connect() const { return connection{{.unix_socket = socket(), .command_timeout = 60s}}; }
 
-private:
     std::string socket() const { return directory_ + "/redis.sock"; }
 
+private:
     bool is_up() const try {
         connect().command("PING");
         return true;
@@ -210,7 +213,7 @@ private:
         static_cast<state*>(::mmap(nullptr, sizeof(state), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
 };
 
-// Scenarios 3 and 10.
+// Scenarios 3 and 11.
 std::string pause_before_writing(connection& redis, const auto& a, const auto& b) {
     const storage ledger;
     const auto work = [&] {
@@ -296,12 +299,45 @@ std::string overlap_single_locks(connection& redis, const acquirable& lock_of_b)
     return "FAILS B never finds both accounts free";
 }
 
+// Scenario 6. B is a thread with its own connection. A poll rarely hits the moment between a release and the next
+// acquire, and `gate` rules that out, so that the result does not depend on luck.
+template <class Lock>
+std::string reacquire_at_once(const temporary_redis& server) {
+    std::mutex gate;
+    std::atomic<int> polls{0};
+    const std::shared_ptr<redisContext> context{redisConnectUnix(server.socket().c_str()), redisFree};
+    const auto begin_request = [&] {
+        gate.lock();
+        return context.get();
+    };
+    const auto end_request = [&](redisContext*) {
+        gate.unlock();
+        ++polls;
+    };
+    const Lock a{server.connect(), "demo", {long_ttl}};
+    const Lock b{connection{pool_adapter(begin_request, end_request)}, "demo", {long_ttl}};
+
+    auto held_by_a = a.acquire();
+    auto wait_of_b = std::async(std::launch::async, [&] { return b.acquire(); });
+    for (int turn = 0; turn < 20 && held_by_a; ++turn) {
+        while (polls <= turn)
+            std::this_thread::sleep_for(1ms);
+        const std::lock_guard between_polls{gate};
+        held_by_a.release();
+        held_by_a = a.try_acquire();
+    }
+    const bool has_starved = !held_by_a.empty();
+    held_by_a.release();
+    wait_of_b.get().release();
+    return has_starved ? "FAILS B still waits after 20 releases" : "ok    A cannot pass the queue, and B gets the lock";
+}
+
 std::string count_holders(bool a, bool b) {
     if (!a && !b) throw std::runtime_error{"no client got the permit"};
     return a && b ? "FAILS 2 holders of 1 permit" : "ok    1 holder";
 }
 
-// Scenarios 6 and 9. Both clocks stand still, so a busy machine cannot change their difference.
+// Scenarios 7 and 10. Both clocks stand still, so a busy machine cannot change their difference.
 template <class Semaphore>
 std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
     const auto now = system_clock::now();
@@ -310,7 +346,7 @@ std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
     return count_holders(!!a, !!b);
 }
 
-// Scenario 9. An atomic_semaphore reads only the clock of the server.
+// Scenario 10. An atomic_semaphore reads only the clock of the server.
 std::string server_clock(connection& redis) {
     const atomic_semaphore permits{redis, "demo", 1, {long_ttl}};
     const auto a = permits.try_acquire();
@@ -318,7 +354,7 @@ std::string server_clock(connection& redis) {
     return count_holders(!!a, !!b);
 }
 
-// Scenario 7. `enter_a` stops the process in the middle of its acquire.
+// Scenario 8. `enter_a` stops the process in the middle of its acquire.
 std::string pause_while_entering(connection& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
     const auto held = b.try_acquire();
@@ -326,7 +362,7 @@ std::string pause_while_entering(connection& redis, const auto& enter_a, const a
     return count_holders(a_got_in, !!held);
 }
 
-// Scenario 8.
+// Scenario 9.
 std::string crash_while_entering(connection& redis, const acquirable& permits) {
     crash_after_first_write(redis, permits);
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
@@ -351,7 +387,7 @@ std::string try_while_held(const guard& held_by_a, const acquirable& b) {
     return held_by_b ? "FAILS 2 holders of 1 lock" : "ok    1 holder";
 }
 
-// Scenario 11. From here on, only servers fail, so A and B are both in this process.
+// Scenario 12. From here on, only servers fail, so A and B are both in this process.
 std::string fail_over_to_replica() {
     const int port = unused_port();
     temporary_redis master{port};
@@ -376,7 +412,7 @@ redlock redlock_on(const connection& first, const connection& second, const conn
     return {quorum{{first, second, third}}, "demo", {long_ttl}};
 }
 
-// Scenario 11. The masters of a quorum have no replicas.
+// Scenario 12. The masters of a quorum have no replicas.
 std::string crash_one_of_three() {
     temporary_redis first, second, third;
     const auto held = redlock_on(first.connect(), second.connect(), third.connect()).acquire();
@@ -386,7 +422,7 @@ std::string crash_one_of_three() {
 
 enum class restart { immediately, after_ttl };
 
-// Scenario 12. A cannot reach the third master, and B tries before the TTL has passed.
+// Scenario 13. A cannot reach the third master, and B tries before the TTL has passed.
 std::string crash_in_bare_majority(restart when) {
     temporary_redis first, second, third;
     const connection unreachable{{.unix_socket = "/nonexistent/redis.sock"}};
@@ -431,6 +467,10 @@ int main() try {
     std::cout << "A always holds one of two accounts, and alternates between them. B tries 100 times.\n";
     show("multi_lock", overlap_single_locks(redis, multi_lock{redis, {"alice", "bob"}, {long_ttl}}));
     show("px_lock", overlap_single_locks(redis, px_lock{redis, "alice", {long_ttl}}));
+
+    std::cout << "A takes the lock again right after each release, between two polls of the waiting B.\n";
+    show("px_lock", reacquire_at_once<px_lock>(server));
+    show("fifo_lock", reacquire_at_once<fifo_lock>(server));
 
     std::cout << "A holds the only permit. B tries with a clock that is 10 ms slow.\n";
     show("clock_semaphore", skewed_clock<clock_semaphore>(redis, -10ms));

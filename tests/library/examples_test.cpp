@@ -69,6 +69,17 @@ TEST_F(Examples, FindOnlyTheLocksWithoutATtl) {
                 ElementsAre(HasSubstr("lock:stuck is held by"), "1 lock without a TTL"));
 }
 
+TEST_F(Examples, ReadBesideAReaderButWriteOnlyAfterIt) {
+    auto reading = read_write_lock{redis, "accounts", {1h}}.read().acquire();
+    EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has 0 and bob has 0"));
+
+    auto writer = process::start({TRANCA_EXAMPLES "/readers_and_writer", std::to_string(server.port()), "10"});
+    EXPECT_EQ(writer.wait(50ms), std::nullopt);
+    reading.release();
+    EXPECT_EQ(writer.wait(generous_timeout), exited(0));
+    EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -10 and bob has 10"));
+}
+
 TEST_F(Examples, WorkOnAQuorumWithADeadMaster) {
     redis_server dead;
     dead.sigkill();

@@ -1,0 +1,45 @@
+// Reports on two accounts while other processes transfer money. Reports run side by side, and their balances always
+// add up to zero, because a transfer cannot come between their two reads.
+//
+//     readers_and_writer [PORT]         prints a report
+//     readers_and_writer PORT AMOUNT    transfers the amount from Alice to Bob
+
+#include <iostream>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+void report(const tranca::connection& redis, const tranca::read_write_lock& accounts) {
+    auto reading = accounts.read().acquire();
+    const auto alice = redis.command("GET", "balance:alice").integer_or(0);
+    std::this_thread::sleep_for(100ms);  // Stands for slow work.
+    const auto bob = redis.command("GET", "balance:bob").integer_or(0);
+
+    // The two values belong together only if the lease has lasted until now.
+    const auto outcome = reading.release();
+    if (outcome != tranca::release_result::released) throw std::runtime_error{"the read lock may have been lost"};
+    std::cout << "alice has " << alice << " and bob has " << bob << '\n';
+}
+
+void transfer(const tranca::read_write_lock& accounts, int amount) {
+    auto writing = accounts.write().acquire();  // Waits for the readers ahead of it, and later ones wait for it.
+    writing.commit({{"DECRBY", "balance:alice", amount}, {"INCRBY", "balance:bob", amount}});
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    const tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
+    const tranca::read_write_lock accounts{redis, "accounts", {30s}};
+    if (argc > 2) transfer(accounts, std::stoi(argv[2]));
+    else report(redis, accounts);
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}
