@@ -66,6 +66,9 @@ struct connection_state : client_state {
 /// Owned contexts are opened on demand, and use TCP keepalive. They are replaced after a failure, after fork(), or if
 /// the server has closed them. **All addresses of a host name must lead to the same server.**
 ///
+/// With Sentinel or Cluster, there is a pool for each server. In a Cluster, the keys of a command or transaction need a
+/// common hash tag, and a command without a key, such as SCAN, reaches only one node.
+///
 /// A connection is a handle. Its copies, locks and guards share one pool, whose contexts close with the last of them.
 /// Whatever an adapter or a factory refers to must outlive them all.
 ///

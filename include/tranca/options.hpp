@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <tranca/time.hpp>
 #include <tranca/tls_options.hpp>
@@ -25,6 +26,12 @@ inline constexpr milliseconds default_timeout{2'000};
 /// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per
 /// second.
 inline constexpr milliseconds default_max_poll{50};
+
+/// The address of a sentinel or a Cluster node.
+struct server_address {
+    std::string host;  ///< A host name or an IP address, which stands for one server.
+    int port = 0;      ///< The TCP port.
+};
 
 /// Tells a connection where the server is and how to log in.
 struct connection_options {
@@ -40,9 +47,28 @@ struct connection_options {
     int max_connections = 16;          ///< The number of contexts that concurrent requests may open.
     std::optional<tls_options> tls{};  ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
 
+    std::vector<server_address> cluster{};    ///< Some nodes of a Cluster, which replace host and port.
+    std::vector<server_address> sentinels{};  ///< All sentinels, nearest first, which replace host and port.
+    std::string master_name{};                ///< The name by which the sentinels know the master.
+    std::string sentinel_user{};              ///< The ACL user on the sentinels, or empty for the default user.
+    std::string sentinel_password{};          ///< The password of the sentinels, or empty if they have none.
+
+    /// A request first asks where the master is, unless another one has done so within this time. The default is 250 ms
+    /// with Sentinel and 1 s in a Cluster. A host name is resolved again only if this is set, because DNS has no
+    /// timeout.
+    std::optional<timespan> check_every{};
+
+    /// Supplies the password for each new context, except on the sentinels, for credentials that expire. With Sentinel
+    /// or Cluster, copies of it may be called concurrently. It must not use the connection. If it throws, the request
+    /// fails with the temporary errc::connect_failed, whose message quotes the exception.
+    std::function<std::string()> fetch_password{};
+
     /// Parses `host:port`, `redis://user:password@host:port/database`, the same with `rediss://` for TLS, or
     /// `unix:///path`. `valkey://` and `valkeys://` are equivalent to the first two schemes. The query parameters are
-    /// `db`, `connect_timeout`, `command_timeout`, `max_connections` and those of tls_options.
+    /// `db`, `connect_timeout`, `command_timeout`, `max_connections`, `check_every` and those of tls_options.
+    ///
+    /// Those four schemes also have a form for Cluster, as in `redis-cluster://n1,n2,n3`, and one for Sentinel, as in
+    /// `redis-sentinel://s1,s2,s3/master_name/database`, with the parameters `sentinel_user` and `sentinel_password`.
     ///
     /// @throws error with errc::invalid_url if the URL is malformed. The message never contains the password.
     [[nodiscard]] static connection_options parse(std::string_view url);

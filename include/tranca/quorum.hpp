@@ -43,8 +43,9 @@ public:
     /// Creates a quorum, without contacting Redis.
     ///
     /// @param masters URLs or connections, in braces or in a container. Two names for one server are not detected.
-    /// @throws error with errc::invalid_argument if there is no master, if an address appears twice, or if an adapter
-    ///     is single-threaded or may resend. A bad URL throws as in the constructor of connection.
+    /// @throws error with errc::invalid_argument if there is no master, if an address appears twice, if a master uses
+    ///     Sentinel or Cluster, or if an adapter is single-threaded or may resend. A bad URL throws as for a
+    ///     connection.
     explicit quorum(const detail::master_list& masters) : state_(std::make_shared<detail::quorum_state>(masters)) {}
 
     /// Creates another handle to the same masters. A move copies too, so a quorum is never empty.

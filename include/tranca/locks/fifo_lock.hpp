@@ -32,7 +32,7 @@ inline namespace TRANCA_ABI {
 /// Its fencing tokens are in sequence with those of a fenced_lock. Other locks of the same name exclude it, but ignore
 /// the queue and wake nobody.
 ///
-/// **Failure mode:** a waiter that is killed or paused stalls the lock for up to about two seconds.
+/// **Failure mode:** a waiter that is killed, paused or cut off stalls the lock for up to about two seconds.
 ///
 /// Threads may share an object of this class.
 ///

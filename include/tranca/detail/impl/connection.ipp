@@ -5,7 +5,9 @@
 #include <utility>
 
 #include <tranca/detail/protocol/failed_command.hpp>
+#include <tranca/detail/session/cluster_session.hpp>
 #include <tranca/detail/session/owned_pool.hpp>
+#include <tranca/detail/session/sentinel_session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -47,10 +49,16 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
             cause.in_doubt() ? effect::in_doubt : effect::none};
 }
 
+[[nodiscard]] inline std::shared_ptr<session> make_session(const connection_options& options) {
+    if (!options.cluster.empty()) return std::make_shared<cluster_session>(options);
+    if (!options.sentinels.empty()) return std::make_shared<sentinel_session>(options);
+    return std::make_shared<owned_pool>(options);
+}
+
 }  // namespace detail
 
 TRANCA_INLINE connection::connection(const connection_options& options)
-    : connection(adapter{std::make_shared<detail::owned_pool>(options)}) {}
+    : connection(adapter{detail::make_session(options)}) {}
 
 TRANCA_INLINE connection::connection(context_factory factory, int max_connections)
     : connection(adapter{std::make_shared<detail::owned_pool>(std::move(factory), max_connections)}) {}

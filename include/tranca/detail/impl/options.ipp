@@ -17,7 +17,14 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
         options.host = parts.hosts.front().host;
         options.port = parts.hosts.front().port;
     } else {
-        detail::reject_url(std::string{parts.scheme.name} + ":// needs an adapter for your own Redis client");
+        const bool is_cluster = parts.scheme.target == detail::url_target::cluster;
+        if (!is_cluster && parts.master_name.empty())
+            detail::reject_url(
+                "the name of the master must follow the sentinels, as in redis-sentinel://s1,s2,s3/name");
+        auto& seeds = is_cluster ? options.cluster : options.sentinels;
+        for (const auto& each : parts.hosts)
+            seeds.push_back({each.host, each.port});
+        options.master_name = parts.master_name;
     }
     if (parts.scheme.uses_tls) options.tls = parts.tls;
     options.user = parts.user;
@@ -28,6 +35,9 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
         else if (name == "connect_timeout") options.connect_timeout = detail::duration_with_unit(value, name);
         else if (name == "command_timeout") options.command_timeout = detail::duration_with_unit(value, name);
         else if (name == "max_connections") options.max_connections = detail::parse_integer<int>(value).value_or(0);
+        else if (name == "check_every") options.check_every = detail::duration_with_unit(value, name);
+        else if (name == "sentinel_user") options.sentinel_user = value;
+        else if (name == "sentinel_password") options.sentinel_password = value;
         else detail::reject_url("the option \"" + detail::printable(name, 30) + "\" is unknown");
     }
     return options;

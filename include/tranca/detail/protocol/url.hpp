@@ -27,7 +27,7 @@ struct url_scheme {
     bool uses_tls;
 };
 
-inline constexpr std::array<url_scheme, 10> url_schemes{{
+inline constexpr std::array<url_scheme, 14> url_schemes{{
     {"redis", url_target::server, false},
     {"tcp", url_target::server, false},
     {"rediss", url_target::server, true},
@@ -36,8 +36,12 @@ inline constexpr std::array<url_scheme, 10> url_schemes{{
     {"unix", url_target::unix_socket, false},
     {"redis-sentinel", url_target::sentinels, false},
     {"rediss-sentinel", url_target::sentinels, true},
+    {"valkey-sentinel", url_target::sentinels, false},
+    {"valkeys-sentinel", url_target::sentinels, true},
     {"redis-cluster", url_target::cluster, false},
     {"rediss-cluster", url_target::cluster, true},
+    {"valkey-cluster", url_target::cluster, false},
+    {"valkeys-cluster", url_target::cluster, true},
 }};
 
 struct url_address {
@@ -130,7 +134,9 @@ struct url_parts {
         url.remove_prefix(prefix.size());
         return scheme;
     }
-    reject_url("it must be host:port, or begin with redis://, rediss://, valkey://, valkeys://, unix:// or tcp://");
+    reject_url(
+        "it must be host:port, or begin with redis://, rediss://, valkey://, valkeys://, redis-sentinel://, "
+        "redis-cluster://, unix:// or tcp://");
 }
 
 inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
@@ -151,7 +157,7 @@ inline void parse_hosts(url_parts& parts, std::string_view hosts) {
     for (auto commas = std::count(hosts.begin(), hosts.end(), ','); commas >= 0; --commas)
         parts.hosts.push_back(address_in(take_item(hosts, ","), default_port));
     if (parts.scheme.target == url_target::server && parts.hosts.size() > 1)
-        reject_url("several hosts need an adapter for your own Redis client");
+        reject_url("several hosts need redis-sentinel:// or redis-cluster://");
 }
 
 inline void parse_path(url_parts& parts, std::string_view path) {

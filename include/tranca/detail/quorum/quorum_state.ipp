@@ -49,6 +49,7 @@ TRANCA_INLINE quorum_state::quorum_state(const std::vector<connection>& masters)
     for (const auto& each : masters) {
         const auto& next = each.state_->redis;
         if (!next->is_thread_safe()) reject("needs a thread-safe adapter");
+        if (next->follows_failovers()) reject("must not use Sentinel or Cluster, because a failover loses keys");
         if (next->may_resend()) reject("must forward with delivery::at_most_once");
         for (const auto& earlier : masters_) {
             const bool has_same_address = !next->address().empty() && next->address() == earlier->address();

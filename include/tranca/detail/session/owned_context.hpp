@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <exception>
 #include <functional>
 #include <string>
 #include <type_traits>
@@ -34,10 +35,33 @@ inline void validate(const connection_options& options) {
                 "host must be a host name or an IP address");
         require(options.port >= 1 && options.port <= 65'535, "port must be from 1 to 65535");
     }
-    require(options.user.empty() || !options.password.empty(), "a user needs a password");
+    require(options.user.empty() || !options.password.empty() || options.fetch_password, "a user needs a password");
     require(options.database >= 0, "database must not be negative");
     require_positive(options.connect_timeout, "connect_timeout");
     require_positive(options.command_timeout, "command_timeout");
+    if (options.check_every) require_positive(*options.check_every, "check_every");
+
+    const bool has_cluster = !options.cluster.empty(), has_sentinels = !options.sentinels.empty();
+    require(int{has_cluster} + int{has_sentinels} + int{!options.unix_socket.empty()} <= 1,
+            "cluster, sentinels and unix_socket exclude each other");
+    require(!has_cluster || options.database == 0, "a Cluster has only database 0");
+    require(has_sentinels != options.master_name.empty(), "sentinels and master_name must be set together");
+    require(has_sentinels || (options.sentinel_user.empty() && options.sentinel_password.empty()),
+            "sentinel_user and sentinel_password need sentinels");
+}
+
+/// Returns the options for a new context, with the current password.
+[[nodiscard]] inline connection_options with_fetched_password(const connection_options& options) {
+    auto result = options;
+    try {
+        if (options.fetch_password) result.password = options.fetch_password();
+    } catch (const std::exception& failure) {
+        throw error(errc::connect_failed, "fetch_password: " + printable(failure.what(), 500));
+    } catch (...) {
+        if (!std::current_exception()) throw;  // The thread is being canceled.
+        throw error(errc::connect_failed, "fetch_password threw an unknown exception");
+    }
+    return result;
 }
 
 [[nodiscard]] inline std::string server_of(const connection_options& options) {

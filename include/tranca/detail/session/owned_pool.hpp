@@ -33,8 +33,11 @@ public:
             options.unix_socket.empty() ? options.host + ':' + std::to_string(options.port) : options.unix_socket;
         const auto secure = options.tls ? hiredis::make_tls_connector(options, hiredis::server_of(options)) : nullptr;
         open_ = [this, options, secure](const os::numeric_address& previous, bool is_addition) {
-            return hiredis::owned_context{options, secure, previous, is_addition, has_worked_};
+            return hiredis::owned_context{hiredis::with_fetched_password(options), secure, previous, is_addition,
+                                          has_worked_};
         };
+        if (options.check_every && options.unix_socket.empty())
+            watched_ = {options.host, options.port, *options.check_every};
     }
 
     owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, default_timeout) {
@@ -75,6 +78,12 @@ private:
     static constexpr std::chrono::seconds pause_after_refusal{1};
     static constexpr std::chrono::seconds pause_in_blocking{10};
 
+    struct watched_name {
+        std::string host;
+        int port;
+        milliseconds interval;
+    };
+
     struct idle_context {
         hiredis::owned_context context;
         clock::time_point since;
@@ -92,6 +101,7 @@ private:
         os::numeric_address address;    // Outlasts the contexts, so that an idle timeout does not change the server.
         std::deque<idle_context> idle;  // The most recently used one is last.
         clock::time_point refused_until = (clock::time_point::min)();
+        clock::time_point next_lookup = (clock::time_point::min)();
 
         std::atomic<int> blocked{0};
         std::atomic<bool> has_blocked{false};
@@ -127,6 +137,7 @@ private:
 
     std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo,
                            milliseconds extra_time) {
+        if (watched_) follow_host_name(state_.get());
         for (;;) {
             request use{state_.get()};
             const bool is_reused = lend(use);
@@ -136,6 +147,22 @@ private:
             has_worked_ = true;
             return replies;
         }
+    }
+
+    // DNS has no timeout, so one request resolves the name again while the others go on, and a slow answer postpones
+    // the next lookup. Without an answer, the address stays.
+    void follow_host_name(state& pool) const {
+        std::unique_lock lock{pool.mutex};
+        const auto start = clock::now();
+        if (start < pool.next_lookup || pool.generation_size == 0) return;
+        pool.next_lookup = start + std::chrono::minutes{10};  // Until this lookup has ended.
+        const auto current = pool.address;
+        lock.unlock();
+        const auto found = os::look_up(watched_->host, watched_->port).addresses;
+        lock.lock();
+        pool.next_lookup = start + std::max<clock::duration>(watched_->interval, 20 * (clock::now() - start));
+        const bool has_moved = !found.empty() && std::find(found.begin(), found.end(), current) == found.end();
+        if (has_moved && pool.address == current) start_generation(pool);
     }
 
     // Gives the request a context, and returns whether that has been used before.
@@ -248,6 +275,7 @@ private:
     }
 
     std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
+    std::optional<watched_name> watched_;
     std::string address_;
     const int max_size_;
     const milliseconds initial_timeout_;

@@ -73,10 +73,9 @@ inline void check(const redisContext& context, int status) {
 [[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
     const auto failure = error_from_reply(error_reply);
     if (remedy_for(failure.reason()) == remedy::redirect)
-        return {errc::server, failure.text() + "; this is a Cluster: use sw::redis::RedisCluster", outcome};
+        return {errc::server, failure.text() + "; this is a Cluster: use a redis-cluster:// URL", outcome};
     if (may_come_from_sentinel(error_reply))
-        return {errc::server,
-                failure.text() + "; if this is a sentinel, connect to its master, or use sw::redis::Sentinel", outcome};
+        return {errc::server, failure.text() + "; if this is a sentinel, use a redis-sentinel:// URL", outcome};
     if (starts_with(error_reply, "CROSSSLOT"))
         return {errc::server, "CROSSSLOT: in a Cluster, these keys need a common hash tag, as in \"{name}\"", outcome};
     return {failure.reason(), failure.text(), failure.in_doubt() ? effect::in_doubt : outcome};

@@ -21,8 +21,9 @@ inline constexpr milliseconds block_overrun{100};
 /// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
 void reject_integer_in_string(const reply& result);
 
-/// The way from a connection to Redis, which is either its owned_pool or what an adapter holds. A session never
-/// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
+/// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
+/// never repeats a request that may have run, and keeps no state on the server from one to the next. All members are
+/// thread-safe.
 class session {
 public:
     /// An adapter is compiled with the application's hiredis.h, which need not be the one of the compiled library.
@@ -52,6 +53,9 @@ public:
 
     /// Returns how many requests can be in flight at once. An application's pool is assumed to be as large as ours.
     [[nodiscard]] virtual int max_requests() const noexcept { return 16; }
+
+    /// Returns whether this session is known to move on to a promoted replica.
+    [[nodiscard]] virtual bool follows_failovers() const noexcept { return false; }
 
     /// Returns the host and port or the Unix socket, or an empty string if they are not known.
     [[nodiscard]] virtual std::string_view address() const noexcept { return {}; }

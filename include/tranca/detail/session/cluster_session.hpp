@@ -1,0 +1,180 @@
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/protocol/command_arguments.hpp>
+#include <tranca/detail/protocol/helper_key.hpp>
+#include <tranca/detail/session/discovery.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Returns what CLUSTER KEYSLOT would, which is the CRC-16/XMODEM of the hash tag, modulo 16,384.
+[[nodiscard]] inline int hash_slot(std::string_view key) noexcept {
+    unsigned sum = 0;
+    for (const char byte : hash_tag(key)) {
+        sum ^= unsigned{static_cast<unsigned char>(byte)} << 8U;
+        for (int bit = 0; bit < 8; ++bit)
+            sum = (sum << 1U) ^ ((sum & 0x8000U) != 0 ? 0x1021U : 0U);
+    }
+    return static_cast<int>(sum % 16'384);
+}
+
+/// Returns the hash slot of the first key, or 0 if there is none. A transaction must not have any other.
+[[nodiscard]] inline int first_slot(const std::vector<command_words>& commands, bool is_transaction) {
+    std::optional<int> first;
+    for (const auto& each : commands) {
+        const auto keys = keys_of(each);
+        if (keys.empty()) continue;
+        const int slot = hash_slot(keys.front());
+        if (!is_transaction) return slot;
+        if (first && slot != *first) throw hiredis::to_error("CROSSSLOT");
+        first = slot;
+    }
+    return first.value_or(0);
+}
+
+struct redirect {
+    server_address target;
+    bool needs_asking;
+};
+
+/// Parses a reply such as "MOVED 3999 127.0.0.1:6381", if that has kept a command or a whole transaction from running.
+[[nodiscard]] inline std::optional<redirect> redirect_in(const std::vector<reply>& replies) {
+    const bool has_multi_failed = replies.size() > 1 && replies.front().is_error();
+    if (!replies.back().is_error() || has_multi_failed) return std::nullopt;
+    const auto is_error = [](const reply& each) { return each.is_error(); };
+    const auto text = std::find_if(replies.begin(), replies.end(), is_error)->text();
+    const bool is_ask = starts_with(text, "ASK ");
+    if (!is_ask && !starts_with(text, "MOVED ")) return std::nullopt;
+    if (imitates_server_error(text)) return std::nullopt;
+
+    const auto address = text.substr(text.rfind(' ') + 1);
+    const auto colon = address.rfind(':');
+    return redirect{{address.substr(0, colon), parse_integer<int>(address.substr(colon + 1)).value_or(0)}, is_ask};
+}
+
+struct slot_map {
+    /// A slot without an owner goes to a neighbor, which reports that.
+    [[nodiscard]] const node_ptr& owner_of(int slot) const {
+        const auto range = owners.lower_bound(slot);
+        return (range != owners.end() ? range : owners.begin())->second;
+    }
+
+    std::vector<node_ptr> members;            ///< Includes the replicas, which may know of a failover.
+    std::map<std::int64_t, node_ptr> owners;  ///< By the last slot of each range.
+};
+
+/// The session of a `redis-cluster://` URL. It sends a request to the owner of its first key, and follows redirects.
+/// They do not change the slot map, because that is soon read again anyway.
+class cluster_session final : public discovering_session<const slot_map> {
+public:
+    explicit cluster_session(const connection_options& settings) : discovering_session(settings, milliseconds{1'000}) {
+        for (const auto& each : settings.cluster)
+            seeds_.push_back(std::make_shared<node>(settings, each));
+        unsigned char random = 0;  // Otherwise, all clients would ask the same seed.
+        static_cast<void>(os::fill_random(&random, 1));
+        std::swap(seeds_.front(), seeds_[random % seeds_.size()]);
+    }
+
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
+        const bool is_transaction = !commands.empty() && commands.front().front() == "MULTI";
+        const int slot = first_slot(commands, is_transaction);
+        const auto map = current_route();
+        const auto& owner = map->owner_of(slot);
+        auto replies = owner->requests.pipeline(commands, undo);
+        if (is_transaction || commands.size() == 1) return follow(*map, owner, commands, std::move(replies), undo);
+
+        // The redirected commands of a pipeline go one by one, because the others have run.
+        try {
+            for (std::size_t i = 0; i < replies.size(); ++i)
+                if (replies[i].is_error()) replies[i] = follow(*map, owner, {commands[i]}, {replies[i]}, undo).front();
+        } catch (const error& failure) {
+            throw with_effect(failure, effect::in_doubt);
+        }
+        return replies;
+    }
+
+private:
+    using map_ptr = std::shared_ptr<const slot_map>;
+
+    node_ptr master_of(std::string_view key) override { return current_route()->owner_of(hash_slot(key)); }
+
+    // Sends one command or a transaction on, for as long as its replies are a redirect.
+    std::vector<reply> follow(const slot_map& map, node_ptr sender, const std::vector<command_words>& commands,
+                              std::vector<reply> replies, const undo_command& undo) const {
+        constexpr int max_redirects = 5;
+        for (int count = 0;; ++count) {
+            const auto next = redirect_in(replies);
+            if (!next) return replies;
+            if (count == max_redirects) throw error(errc::try_again, "the nodes disagree about a hash slot");
+            sender = node_at(next->target, *sender, map.members);
+            if (!sender) throw error(errc::cluster_down, "the owner of the hash slot has lost its address");
+
+            auto request = commands;
+            if (next->needs_asking) request.insert(request.begin(), command_words{"ASKING"});
+            replies = sender->requests.pipeline(request, undo);
+            if (next->needs_asking) replies.erase(replies.begin());
+        }
+    }
+
+    // The seeds come first, because only they define which Cluster is ours. A node that reports the Cluster as down may
+    // have missed a failover, so its map lasts only until another node has a better one.
+    void update(map_ptr& map) override {
+        const auto read_map = [&](node& sender) {
+            const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
+            map = parse_map(replies[0], sender, map ? map->members : seeds_);
+            const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
+            if (may_be_cut_off) throw error(errc::cluster_down, printable(sender.address.host));
+            return true;
+        };
+        try {
+            ask_in_turn(seeds_, map != nullptr, read_map);
+        } catch (const error&) {
+            if (!map) throw;
+            ask_in_turn(map->members, true, read_map);
+        }
+    }
+
+    // Each range has its first slot, its last one, its master, and then its replicas. Known nodes keep their pools.
+    map_ptr parse_map(const reply& ranges, const node& sender, std::vector<node_ptr> known) const {
+        constexpr std::size_t last_slot = 1, master = 2;
+        if (ranges.is_error()) throw error_from_reply(ranges.text());
+        slot_map map;
+        for (const auto& range : ranges) {
+            for (std::size_t i = master; i < range.size(); ++i) {
+                const auto host = range[i][0].is_nil() ? "" : range[i][0].text();
+                const auto member = node_at({host, static_cast<int>(range[i][1].integer())}, sender, known);
+                if (!member) continue;
+                if (i == master) map.owners[range[last_slot].integer()] = member;
+                if (std::count(map.members.begin(), map.members.end(), member) > 0) continue;
+                map.members.push_back(member);
+                known.push_back(member);
+            }
+        }
+        if (map.owners.empty()) throw error(errc::cluster_down, printable(sender.address.host) + " knows no slots");
+        return std::make_shared<const slot_map>(std::move(map));
+    }
+
+    // A sender that does not know the host means its own. Port 0 says that it has found a stranger at that address.
+    node_ptr node_at(server_address address, const node& sender, const std::vector<node_ptr>& known) const {
+        if (address.port == 0) return nullptr;
+        if (address.host.empty() || address.host == "?") address.host = sender.address.host;
+        for (const auto& each : known)
+            if (each->is_at(address)) return each;
+        return std::make_shared<node>(options(), address);
+    }
+
+    std::vector<node_ptr> seeds_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
