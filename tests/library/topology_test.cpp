@@ -1,0 +1,430 @@
+// Connections to Sentinel and Cluster. Fake servers give the stale and odd answers that real ones rarely do.
+#include "library/library_fixture.hpp"
+#include "support/cluster_fixture.hpp"
+#include "support/documented_acl.hpp"
+#include "support/sentinel_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+template <class Primitive>
+void expect_single_holder(const Primitive& primitive) {
+    auto held = primitive.try_acquire();
+    EXPECT_TRUE(held);
+    std::this_thread::sleep_for(5ms);  // A clock_semaphore orders its holders by time.
+    EXPECT_TRUE(primitive.try_acquire().empty());
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+// Only the primitives whose keys the application names get a hash tag.
+void expect_every_primitive_to_work(const connection& redis, const std::string& name) {
+    const auto tag = '{' + name + '}';
+    expect_single_holder(px_lock{redis, name});
+    expect_single_holder(naive_lock{redis, name});
+    expect_single_holder(timeout_lock{redis, name});
+    expect_single_holder(fenced_lock{redis, name});
+    expect_single_holder(fifo_lock{redis, name});
+    expect_single_holder(read_write_lock{redis, name}.write());
+    EXPECT_TRUE(read_write_lock(redis, name).read().try_acquire());
+    expect_single_holder(multi_lock{redis, {tag + "a", tag + "b"}});
+    expect_single_holder(atomic_semaphore{redis, name, 1});
+    expect_single_holder(clock_semaphore{redis, name, 1});
+    expect_single_holder(fair_semaphore{redis, tag + "fair", 1});
+    expect_single_holder(guarded_semaphore{redis, tag + "guarded", 1});
+
+    px_lock{redis, tag}.acquire().commit({{"INCR", tag}});
+    redis.transaction({{"INCR", tag}, {"INCR", tag + "other"}});
+    EXPECT_EQ(redis.command({"GET", tag}).text(), "2");
+}
+
+void expect_handover_to_blocked_waiter(const fifo_lock& lock, const redis_server& master,
+                                       const std::function<void()>& meanwhile) {
+    auto held = lock.acquire();
+    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
+    auto raw = master.raw();
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.info("blocked_clients") == "1"; }));
+    meanwhile();
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(waiter.get());
+}
+
+[[nodiscard]] command_args documented_user(const std::string& password, const std::vector<std::string>& lines) {
+    command_args words{"ACL", "SETUSER", "app", "reset", "on", '>' + password, "~lock:*"};
+    for (const auto& line : lines)
+        for (const auto& each : documented_commands_after(line))
+            words.push_back(each);
+    return words;
+}
+
+TEST(Topology, IsRejectedByAQuorum) {
+    for (const std::string url : {"redis-cluster://a", "redis-sentinel://a/name"}) {
+        const std::vector<std::string> masters{"redis://b", url, "redis://c"};
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "failover", [&] { return quorum{masters}; }));
+    }
+}
+
+using RealSentinels = sentinel_fixture;
+
+TEST_F(RealSentinels, ServeEveryPrimitive) {
+    const connection redis{set.url() + "/3"};
+    expect_every_primitive_to_work(redis, "thing");
+    expect_handover_to_blocked_waiter(fifo_lock{redis, "queue"}, set.master(), [] {});
+    EXPECT_THAT(set.master().raw().keys(), IsEmpty()) << "database 0 was used";
+}
+
+TEST_F(RealSentinels, ExplainAWrongUrl) {
+    const auto sentinel = "127.0.0.1:" + std::to_string(set.sentinel_port(0));
+    const px_lock lock{connection{sentinel}, "thing"};
+    EXPECT_TRUE(fails_with(errc::server, "redis-sentinel://", [&] { return lock.try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::unknown_master, "typo", [&] { connection{set.url() + "typo"}.connect(); }));
+}
+
+TEST_F(RealSentinels, AreNotNeededToKeepALease) {
+    renewing_guard held{px_lock{connection{url}, "thing", {1'500ms}}.acquire()};
+    for (std::size_t i = 0; i < sentinel_set::size; ++i)
+        set.sentinel_process(i).freeze();
+    std::this_thread::sleep_for(1'600ms);  // After two seconds, the sentinels would suspend failovers for thirty.
+    EXPECT_TRUE(held);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST(SentinelFailover, CarriesALeaseOverFromAKilledMaster) {
+    sentinel_set set;
+    const px_lock lock{connection{set.url()}, "thing", {5min}};
+    auto held = lock.acquire();
+    set.wait_until_healthy();
+    const auto old_port = set.master_port();
+    set.master().sigkill();
+    auto& successor = set.wait_for_another_master(old_port);
+    EXPECT_TRUE(lock.try_acquire().empty());
+    held.commit({{"INCR", "done"}});
+    EXPECT_EQ(successor.command({"GET", "done"}), "1");
+}
+
+TEST(SentinelFailover, LeavesALiveMasterWithTheDocumentedAcl) {
+    sentinel_set set{{.server_password = "admin", .sentinel_password = "other"}};
+    for (std::size_t i = 0; i < sentinel_set::size; ++i) {
+        set.server(i).checked_command(documented_user("first", {"| `px_lock`", "- On the servers"}));
+        ASSERT_EQ(set.sentinel_command(i, documented_user("second", {"- On the sentinels"})), "OK");
+    }
+    const px_lock lock{connection{set.url("app:first@") + "?sentinel_user=app&sentinel_password=second"}, "thing"};
+    expect_single_holder(lock);
+    EXPECT_EQ(set.master().command({"ACL", "LOG"}).size(), 0U);
+    EXPECT_EQ(set.sentinel_command(0, {"ACL", "LOG"}).size(), 0U);
+
+    for (const auto& wrong : {set.url(":admin@"), set.url(":admin@") + "?sentinel_password=secret",
+                              set.url(":secret@") + "?sentinel_password=other"}) {
+        const auto failure = error_of([&] { connection{wrong}.connect(); });
+        EXPECT_THAT(failure.what(),
+                    AllOf(AnyOf(HasSubstr("NOAUTH"), HasSubstr("WRONGPASS")), Not(HasSubstr("secret"))));
+    }
+
+    set.wait_until_healthy();
+    const auto old_port = set.master_port();
+    set.fail_over();
+    auto& successor = set.wait_for_another_master(old_port);
+    std::this_thread::sleep_for(250ms);
+    const auto held = lock.acquire();
+    EXPECT_EQ(successor.command({"EXISTS", "lock:thing"}), 1);
+}
+
+class FakeSentinels : public ::testing::Test {
+protected:
+    [[nodiscard]] static responder naming(const fake_server& master, int epoch, milliseconds delay = 0ms) {
+        return [port = master.where().port, epoch, delay](const seen_command& command) {
+            if (command.arguments.back() != "name") return fake_reply{"+PONG\r\n"};
+            if (command.arguments[1] != "MASTER")
+                return fake_reply{master_address_reply(port), ending::keep_open, delay};
+            if (epoch == denied) return fake_reply{"-NOPERM no permissions\r\n"};
+            return fake_reply{"*2\r\n$12\r\nconfig-epoch\r\n$1\r\n" + std::to_string(epoch) + "\r\n"};
+        };
+    }
+
+    [[nodiscard]] static responder serving(const std::string& value, const std::string& role = "*1\r\n+master\r\n") {
+        return [=](const seen_command& command) {
+            return fake_reply{command.text() == "ROLE" ? role : '+' + value + "\r\n"};
+        };
+    }
+
+    void all_reply(const responder& answer) {
+        for (auto* each : {&first, &second, &third})
+            each->reply_with(answer);
+    }
+
+    [[nodiscard]] std::string reached() const { return redis.command({"GET", "key"}).text(); }
+    [[nodiscard]] std::string reached_after_check() const {
+        std::this_thread::sleep_for(251ms);
+        return reached();
+    }
+
+    static constexpr int denied = -1;
+    fake_server old_master{serving("old")}, new_master{serving("new")};
+    fake_server first{naming(old_master, 1)}, second{naming(old_master, 1)}, third{naming(old_master, 1)};
+    const std::string url =
+        "redis-sentinel://" + first.where().text() + ',' + second.where().text() + ',' + third.where().text() + "/name";
+    connection redis{url};
+};
+
+TEST_F(FakeSentinels, OutvoteOneThatHasMissedAFailover) {
+    for (auto* stale : {&first, &second, &third}) {
+        all_reply(naming(new_master, 2));
+        stale->reply_with(naming(old_master, 1));
+        redis = connection{url};
+        EXPECT_EQ(reached(), "new");
+    }
+}
+
+TEST_F(FakeSentinels, CannotLeadBackWithAStaleMinority) {
+    all_reply(naming(new_master, 2));
+    EXPECT_EQ(reached(), "new");
+    all_reply(always("", ending::reset));
+    first.reply_with(naming(old_master, 1));
+    EXPECT_EQ(reached_after_check(), "new");
+}
+
+TEST_F(FakeSentinels, AreAskedOnceBeforeABurstAndNeverWhileIdle) {
+    redis = connection{url + "?check_every=2s"};
+    EXPECT_EQ(reached(), "old");
+    all_reply(naming(new_master, 2, 50ms));
+    std::this_thread::sleep_for(5s);
+    run_on_threads(4, [&] { EXPECT_EQ(reached(), "new"); });
+    EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 2U);
+}
+
+TEST_F(FakeSentinels, RetireAMasterEvenIfItsSuccessorIsAReplica) {
+    EXPECT_EQ(reached(), "old");
+    new_master.reply_with(serving("new", "*1\r\n+slave\r\n"));
+    all_reply(naming(new_master, 2));
+    EXPECT_TRUE(fails_with(errc::read_only, "replica", [&] { return reached_after_check(); }));
+    new_master.reply_with(serving("new"));
+    EXPECT_EQ(reached_after_check(), "new");
+}
+
+TEST_F(FakeSentinels, MayDenyTheOptionalCommands) {
+    new_master.reply_with(serving("new", "-NOPERM no permissions\r\n"));
+    all_reply(naming(new_master, denied));
+    EXPECT_EQ(reached(), "new");
+}
+
+TEST_F(FakeSentinels, DelayOnlyOneCheckIfTheyHang) {
+    EXPECT_EQ(reached(), "old");
+    all_reply(always(""));
+    EXPECT_TRUE(takes_between(1'500ms, 2'500ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
+    EXPECT_TRUE(takes_between(0ms, 700ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
+}
+
+TEST_F(FakeSentinels, LeaveNoCommandInDoubt) {
+    all_reply(always("", ending::reset));
+    EXPECT_FALSE(error_of([&] { return reached(); }).in_doubt());
+}
+
+TEST_F(FakeSentinels, AreSkippedIfTheirAnswerIsMalformed) {
+    for (const auto* odd : {"+OK\r\n", ":1\r\n", "*0\r\n", "*-1\r\n", "*1\r\n+a\r\n", "*2\r\n+a\r\n+b\r\n"}) {
+        first.reply_with(always(odd));
+        redis = connection{url};
+        EXPECT_EQ(reached(), "old") << odd;
+    }
+}
+
+class RealCluster : public cluster_fixture {
+protected:
+    RealCluster() : cluster_fixture{quick_set()} {}
+
+    const std::string name = name_at(1);
+    const unsigned slot = key_slot(name);
+    redis_server& from = owner_of(name);
+    redis_server& to = master_other_than(from);
+    const connection redis{set.url()};
+
+private:
+    [[nodiscard]] static cluster_set& quick_set() {
+        static cluster_set nodes{3s};
+        return nodes;
+    }
+};
+
+TEST_F(RealCluster, ServesEveryPrimitiveWithoutRedirects) {
+    for (const auto* each : {"a", "b", "c", "\xff\x80"})
+        expect_every_primitive_to_work(redis, each);
+    for (const auto* each : {"", "{}", "{}{a}", "{{a}}", "}a{", "a{b}{c}"})
+        redis.command({"INCR", each});
+    expect_handover_to_blocked_waiter(fifo_lock{redis, name}, from, [] {});
+    EXPECT_THAT(redis.pipeline({}), IsEmpty());
+    EXPECT_EQ(set.error_count("MOVED"), 0);
+}
+
+TEST_F(RealCluster, ExplainsHashTagsAndItsScheme) {
+    auto held = px_lock{redis, name}.acquire();
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return held.commit({{"INCR", "a"}}); }));
+    EXPECT_TRUE(held.extend());
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return redis.command({"MGET", "a", "b"}); }));
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] {
+        return redis.transaction({{"INCR", "a"}, {"INCR", "b"}});
+    }));
+    EXPECT_EQ(from.raw().calls("multi") + to.raw().calls("multi") + set.error_count("MOVED"), 0);
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return multi_lock(redis, {"a", "b"}).try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return fair_semaphore(redis, "a", 1).try_acquire(); }));
+    const px_lock plain{connection{to.url()}, name};
+    EXPECT_TRUE(fails_with(errc::server, "redis-cluster://", [&] { return plain.try_acquire(); }));
+}
+
+TEST_F(RealCluster, KeepsALockThroughAMigrationWithTheDocumentedAcl) {
+    for (std::size_t i = 0; i < cluster_set::size; ++i)
+        set.server(i).checked_command(documented_user("secret", {"| `px_lock`", "- On the nodes"}));
+    const px_lock lock{connection{set.url("app:secret@") + "?check_every=600s"}, name};
+    auto held = lock.acquire();
+    const auto is_exclusive = [&] { return held.extend() && lock.try_acquire().empty(); };
+    set.begin_move(slot, from, to);
+    EXPECT_TRUE(is_exclusive());
+    set.move_keys(slot, from, to);
+    EXPECT_TRUE(is_exclusive());
+    set.end_move(slot, from, to);
+    EXPECT_TRUE(is_exclusive());
+    EXPECT_GT(set.error_count("ASK"), 0);
+    EXPECT_GT(set.error_count("MOVED"), 0);
+    EXPECT_EQ(set.error_count("NOPERM"), 0);
+}
+
+TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
+    const auto moved = name + "moved", left = name + "left";
+    auto held = px_lock{redis, name}.acquire();
+    redis.command({"MSET", moved, "0", left, "0"});
+    set.begin_move(slot, from, to);
+    set.move_keys(slot, from, to, moved);
+    EXPECT_EQ(redis.pipeline({{"INCR", left}, {"INCR", moved}}).back().integer(), 1);
+    EXPECT_EQ(redis.transaction({{"INCR", moved}, {"INCR", moved}})[1].integer(), 3);
+
+    auto both = std::async(std::launch::async, [&] { redis.transaction({{"INCR", left}, {"INCR", moved}}); });
+    auto commit = std::async(std::launch::async, [&] { held.commit({{"INCR", left}, {"INCR", moved}}); });
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return set.error_count("TRYAGAIN") >= 2; }));
+    set.end_move(slot, from, to);
+    both.get();
+    commit.get();
+    EXPECT_EQ(to.command({"GET", left}), "3");
+    EXPECT_EQ(to.command({"GET", moved}), "5");
+}
+
+TEST_F(RealCluster, ServesAWaiterWhoseSlotHasMoved) {
+    expect_handover_to_blocked_waiter(fifo_lock{redis, name}, from, [&] { move_elsewhere(name); });
+}
+
+TEST_F(RealCluster, RenewsALeaseWhileAnotherShardHangs) {
+    const connection seeded{"redis-cluster://" + from.tcp().text() + "?check_every=100ms&command_timeout=1s"};
+    const auto elsewhere = name_at(0);
+    const renewing_guard held{px_lock{seeded, name, {600ms}}.acquire()};
+    to.freeze();
+    EXPECT_THROW(seeded.command({"GET", elsewhere}), error);
+    to.resume();
+    EXPECT_TRUE(held);
+}
+
+TEST_F(RealCluster, ServesAWaiterWhileOthersWaitForAHungShard) {
+    const connection seeded{"redis-cluster://" + from.tcp().text() + "?max_connections=2"};
+    const px_lock healthy{seeded, name}, hung{seeded, name_at(0)};
+    const auto held = hung.acquire();
+    const joining_thread stuck{[&] { static_cast<void>(thrown_by([&] { return hung.try_acquire_for(1s); })); }};
+    std::this_thread::sleep_for(200ms);
+    to.freeze();
+    std::this_thread::sleep_for(200ms);
+    from.checked_command({"SET", "lock:" + name, "another holder", "PX", "100"});
+    EXPECT_TRUE(takes_between(0ms, 800ms, [&] { EXPECT_TRUE(healthy.try_acquire_for(5s)); }));
+    to.resume();
+}
+
+TEST_F(RealCluster, CarriesALeaseOverFromItsOnlySeed) {
+    const fenced_lock lock{connection{"redis-cluster://" + from.tcp().text()}, name, {5min}};
+    auto held = lock.acquire();
+    set.wait_in_sync();
+    from.sigkill();
+    set.wait_for_failover(from, slot);
+    EXPECT_TRUE(lock.try_acquire().empty());
+    held.commit({{"INCR", name}});
+    EXPECT_EQ(owner_of(name).command({"GET", name}), "1");
+}
+
+class FakeCluster : public ::testing::Test {
+protected:
+    FakeCluster() { announce(seed, slots_at(owner.where().port)); }
+
+    // The hosts are empty, which means that of the sender.
+    [[nodiscard]] static std::string slots_at(int master, int replica = 0) {
+        const auto entry = [](int port) { return "*2\r\n$0\r\n\r\n:" + std::to_string(port) + "\r\n"; };
+        return "*1\r\n*4\r\n:0\r\n:16383\r\n" + entry(master) + entry(replica);
+    }
+
+    static void announce(fake_server& member, const std::string& slots, const std::string& info = "+cluster_state:ok") {
+        member.reply_with([=](const seen_command& command) {
+            if (command.text() == "CLUSTER SLOTS") return fake_reply{slots};
+            return fake_reply{command.text() == "CLUSTER INFO" ? info + "\r\n" : "+member\r\n"};
+        });
+    }
+
+    void move_key_to_other() {
+        owner.reply_with([target = other.where().text()](const seen_command& command) {
+            return fake_reply{command.arguments.back() == "moved" ? "-MOVED 1 " + target + "\r\n" : "+owner\r\n"};
+        });
+    }
+
+    [[nodiscard]] std::string reached() const {
+        std::this_thread::sleep_for(101ms);
+        return redis.command({"GET", "key"}).text();
+    }
+
+    fake_server seed{always("")}, owner{always("+owner\r\n")}, other{always("+other\r\n")};
+    const connection redis{"redis-cluster://" + seed.where().text() + "?check_every=100ms"};
+};
+
+TEST_F(FakeCluster, RepeatsOnlyTheRedirectedPartOfAPipeline) {
+    move_key_to_other();
+    const auto replies = redis.pipeline({{"INCR", "key"}, {"INCR", "moved"}});
+    EXPECT_EQ(replies.at(0).text(), "owner");
+    EXPECT_EQ(replies.at(1).text(), "other");
+    EXPECT_EQ(other.commands("INCR"), 1U);
+}
+
+TEST_F(FakeCluster, LeavesAPipelineInDoubtIfItsRedirectFails) {
+    move_key_to_other();
+    for (const auto& target : {":0"s, owner.where().text()}) {
+        other.reply_with(always_error("MOVED 1 " + target));
+        EXPECT_TRUE(error_of([&] { return redis.pipeline({{"INCR", "key"}, {"INCR", "moved"}}); }).in_doubt());
+    }
+    EXPECT_EQ(owner.commands(matching_regex("INCR key")), 2U);
+}
+
+TEST_F(FakeCluster, DoesNotRepeatARedirectedCommandWhoseReplyIsLost) {
+    move_key_to_other();
+    other.reply_with(always("", ending::reset));
+    EXPECT_TRUE(error_of([&] { return redis.command({"INCR", "moved"}); }).in_doubt());
+    EXPECT_EQ(other.commands("INCR"), 1U);
+}
+
+TEST_F(FakeCluster, ReportsRedirectsThatLeadNowhere) {
+    owner.reply_with(always_error("MOVED 1 " + owner.where().text()));
+    EXPECT_TRUE(fails_with(errc::try_again, [&] { return reached(); }));
+    owner.reply_with(always_error("MOVED 1 :0"));
+    EXPECT_TRUE(fails_with(errc::cluster_down, [&] { return reached(); }));
+    owner.reply_with(always_error("MOVED to " + other.where().text()));  // An application's script may say that.
+    EXPECT_THROW(static_cast<void>(reached()), error);
+    EXPECT_EQ(other.connections_seen(), 0U);
+}
+
+TEST_F(FakeCluster, BelievesItsSeedUnlessThatIsCutOff) {
+    const auto stale = slots_at(owner.where().port, other.where().port);
+    announce(seed, stale, "-NOPERM no permissions");
+    announce(other, slots_at(other.where().port));
+    EXPECT_EQ(reached(), "owner");
+    EXPECT_EQ(reached(), "owner");
+    announce(seed, stale, "+cluster_state:fail");
+    EXPECT_EQ(reached(), "member");
+}
+
+TEST_F(FakeCluster, KeepsItsMapIfTheNewOneIsMalformed) {
+    EXPECT_EQ(reached(), "owner");
+    for (const auto& odd : {"+OK\r\n"s, "*0\r\n"s, "*1\r\n*3\r\n:0\r\n:1\r\n*0\r\n"s, slots_at(0), slots_at(70'000)}) {
+        announce(seed, odd);
+        EXPECT_EQ(reached(), "owner") << odd;
+    }
+}
+
+}  // namespace
+}  // namespace tranca::testing
