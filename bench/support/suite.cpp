@@ -68,7 +68,7 @@ std::optional<cpu_pinning> pin_if_single_threaded(const trial& run, pid_t client
     if (!is_steady_run()) return std::nullopt;
     const auto server = process_of(run.servers.front());
     const bool is_loop = run.spec.kind == pattern::cycles || run.spec.kind == pattern::updates;
-    if (!is_loop || run.spec.threads > 1 || run.servers.size() > 1 || !server) return std::nullopt;
+    if (!is_loop || run.spec.threads > 1 || run.spec.servers == deployment::masters || !server) return std::nullopt;
     return std::make_optional<cpu_pinning>(*server, client);
 }
 
