@@ -1,6 +1,6 @@
 // Limits each account to five concurrent calls, across all threads and processes that share one Redis.
 //
-//     calls_per_account [PORT]
+//     calls_per_account [URL]
 //
 // Six calls arrive for alice and two for bob. Start a second copy to see it share the limit, or end one with kill -9 to
 // see its permits return within three seconds.
@@ -40,8 +40,7 @@ void run_worker(tranca::connection& redis, const std::string& account) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection_options options;
-    options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
     options.command_timeout = 500ms;    // Leaves a renewal time for a retry.
     tranca::connection redis{options};  // All threads share it.
 

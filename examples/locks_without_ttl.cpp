@@ -1,17 +1,25 @@
 // Lists the locks that never expire, and so stay taken if their holder has crashed ("Redis in Action", section 6.2.5).
 //
-//     locks_without_ttl [PORT]
+//     locks_without_ttl [URL]
 //
 // A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program
 // only reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
 
 #include <iostream>
 #include <set>
+#include <stdexcept>
 #include <string>
 
 #include <tranca/tranca.hpp>
 
 namespace {
+
+// SCAN reaches only one node, so the list would silently lack the locks of all other masters.
+void reject_cluster(tranca::connection& redis) {
+    const auto info = redis.command("INFO", "cluster").text();
+    if (info.find("cluster_enabled:1") != std::string::npos)
+        throw std::runtime_error{"a Cluster is not supported, because SCAN reaches only one of its nodes"};
+}
 
 // Unlike KEYS, SCAN does not block the server, but it may return a key more than once.
 std::set<std::string> find_locks(tranca::connection& redis) {
@@ -29,7 +37,8 @@ std::set<std::string> find_locks(tranca::connection& redis) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
+    tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
+    reject_cluster(redis);
     int count = 0;
     for (const auto& key : find_locks(redis)) {
         constexpr int no_ttl = -1;

@@ -1,8 +1,9 @@
 // The marketplace of "Redis in Action", section 6.2.4, in which unrelated purchases do not wait for each other.
 //
-//     market_under_several_locks [PORT]
+//     market_under_several_locks [URL]
 //
 // Alice and Bob can each afford two items. Each of them tries to buy all six at once, with one thread per item.
+// The hash tag {market} matters only in a Cluster, where it keeps the keys of a purchase on one master.
 
 #include <future>
 #include <iostream>
@@ -16,28 +17,28 @@ namespace {
 // The lock on the item keeps it from being sold twice, and the lock on the buyer keeps two purchases from spending the
 // same money. The seller needs none, because nothing depends on that balance.
 bool buy(const tranca::connection& redis, const std::string& buyer, const std::string& item) {
-    auto held = tranca::multi_lock{redis, {"item:" + item, "user:" + buyer}}.acquire();
-    const auto found = redis.transaction({{"ZSCORE", "market", item}, {"HGET", "funds", buyer}});
+    auto held = tranca::multi_lock{redis, {"{market}:item:" + item, "{market}:user:" + buyer}}.acquire();
+    const auto found = redis.transaction({{"ZSCORE", "{market}:offers", item}, {"HGET", "{market}:funds", buyer}});
     if (found[0].is_nil()) return false;  // It has been sold.
     const double price = found[0].real();
     if (found[1].real() < price) return false;
 
     // If this thread has been paused beyond the TTL, commit() writes nothing and throws lease_lost.
-    held.commit({{"HINCRBYFLOAT", "funds", buyer, -price},
-                 {"HINCRBYFLOAT", "funds", "seller", price},
-                 {"SADD", "inventory:" + buyer, item},
-                 {"ZREM", "market", item}});
+    held.commit({{"HINCRBYFLOAT", "{market}:funds", buyer, -price},
+                 {"HINCRBYFLOAT", "{market}:funds", "seller", price},
+                 {"SADD", "{market}:inventory:" + buyer, item},
+                 {"ZREM", "{market}:offers", item}});
     return true;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
+    tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
     const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
-    redis.command("HSET", "funds", "alice", 25, "bob", 25, "seller", 0);
+    redis.command("HSET", "{market}:funds", "alice", 25, "bob", 25, "seller", 0);
     for (const auto& item : items)
-        redis.command("ZADD", "market", 9.99, item);
+        redis.command("ZADD", "{market}:offers", 9.99, item);
 
     std::vector<std::future<bool>> purchases;
     for (const auto& item : items)
@@ -47,11 +48,11 @@ int main(int argc, char** argv) try {
     for (auto& purchase : purchases)
         sold += purchase.get() ? 1 : 0;
 
-    const auto funds = redis.command("HMGET", "funds", "alice", "bob", "seller");
+    const auto funds = redis.command("HMGET", "{market}:funds", "alice", "bob", "seller");
     std::cout << sold << " items sold\n";
     std::cout << "alice has " << funds[0].real() << "\nbob has " << funds[1].real() << '\n';
     std::cout << "the seller has " << funds[2].real() << '\n';
-    redis.command("DEL", "market", "funds", "inventory:alice", "inventory:bob");
+    redis.command("DEL", "{market}:offers", "{market}:funds", "{market}:inventory:alice", "{market}:inventory:bob");
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';
     return 1;

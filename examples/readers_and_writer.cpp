@@ -1,8 +1,8 @@
 // Reports on two accounts while other processes transfer money. Reports run side by side, and their balances always
 // add up to zero, because a transfer cannot come between their two reads.
 //
-//     readers_and_writer [PORT]         prints a report
-//     readers_and_writer PORT AMOUNT    transfers the amount from Alice to Bob
+//     readers_and_writer [URL]         prints a report
+//     readers_and_writer URL AMOUNT    transfers the amount from Alice to Bob
 
 #include <iostream>
 #include <stdexcept>
@@ -17,9 +17,9 @@ namespace {
 
 void report(const tranca::connection& redis, const tranca::read_write_lock& accounts) {
     auto reading = accounts.read().acquire();
-    const auto alice = redis.command("GET", "balance:alice").integer_or(0);
+    const auto alice = redis.command("GET", "{accounts}:alice").integer_or(0);
     std::this_thread::sleep_for(100ms);  // Stands for slow work.
-    const auto bob = redis.command("GET", "balance:bob").integer_or(0);
+    const auto bob = redis.command("GET", "{accounts}:bob").integer_or(0);
 
     // The two values belong together only if the lease has lasted until now.
     const auto outcome = reading.release();
@@ -29,14 +29,14 @@ void report(const tranca::connection& redis, const tranca::read_write_lock& acco
 
 void transfer(const tranca::read_write_lock& accounts, int amount) {
     auto writing = accounts.write().acquire();  // Waits for the readers ahead of it, and later ones wait for it.
-    writing.commit({{"DECRBY", "balance:alice", amount}, {"INCRBY", "balance:bob", amount}});
+    writing.commit({{"DECRBY", "{accounts}:alice", amount}, {"INCRBY", "{accounts}:bob", amount}});
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const tranca::connection redis{"127.0.0.1", argc > 1 ? std::stoi(argv[1]) : 6379};
-    const tranca::read_write_lock accounts{redis, "accounts", {30s}};
+    const tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
+    const tranca::read_write_lock accounts{redis, "{accounts}", {30s}};  // In a Cluster, commit() needs a hash tag.
     if (argc > 2) transfer(accounts, std::stoi(argv[2]));
     else report(redis, accounts);
 } catch (const std::exception& failure) {

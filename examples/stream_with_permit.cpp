@@ -1,6 +1,6 @@
 // A long-lived stream that keeps its permit, and is closed when it loses it ("Redis in Action", section 6.3.3).
 //
-//     stream_with_permit [PORT]
+//     stream_with_permit [URL]
 //
 // The account may have one stream. The main thread shows that it outlasts the TTL, and then deletes its permit.
 
@@ -46,8 +46,7 @@ void serve(tranca::guard acquired) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection_options options;
-    options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
     options.command_timeout = 400ms;  // Leaves a renewal time for a retry.
     tranca::connection redis{options};
     const tranca::atomic_semaphore streams{redis, "streams:alice", 1, {2s}};

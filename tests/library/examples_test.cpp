@@ -1,28 +1,29 @@
 // The examples, each of which runs as a process against the test's server.
 #include "library/library_fixture.hpp"
+#include "support/cluster_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
 #ifdef TRANCA_EXAMPLES
+/// Runs an example to its end, and returns the lines that it has printed.
+std::vector<std::string> run_example(const std::string& name, std::vector<std::string> words, int exit_code = 0) {
+    words.insert(words.begin(), TRANCA_EXAMPLES "/" + name);
+    const temporary_directory directory;
+    const auto log = directory.path() / "output";
+    auto example = process::start(words, {.output = log});
+    EXPECT_EQ(example.wait(1min), exited(exit_code));
+    std::ifstream output{log};
+    std::vector<std::string> lines;
+    for (std::string line; std::getline(output, line);)
+        lines.push_back(line);
+    return lines;
+}
+
 class Examples : public library_fixture {
 protected:
-    /// Runs an example to its end, and returns the lines that it has printed.
     [[nodiscard]] std::vector<std::string> output_of(const std::string& name) {
-        return output_of(name, {std::to_string(server.port())});
-    }
-
-    [[nodiscard]] static std::vector<std::string> output_of(const std::string& name, std::vector<std::string> words) {
-        words.insert(words.begin(), TRANCA_EXAMPLES "/" + name);
-        const temporary_directory directory;
-        const auto log = directory.path() / "output";
-        auto example = process::start(words, {.output = log});
-        EXPECT_EQ(example.wait(1min), exited(0));
-        std::ifstream output{log};
-        std::vector<std::string> lines;
-        for (std::string line; std::getline(output, line);)
-            lines.push_back(line);
-        return lines;
+        return run_example(name, {server.url()});
     }
 };
 
@@ -70,10 +71,10 @@ TEST_F(Examples, FindOnlyTheLocksWithoutATtl) {
 }
 
 TEST_F(Examples, ReadBesideAReaderButWriteOnlyAfterIt) {
-    auto reading = read_write_lock{redis, "accounts", {1h}}.read().acquire();
+    auto reading = read_write_lock{redis, "{accounts}", {1h}}.read().acquire();
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has 0 and bob has 0"));
 
-    auto writer = process::start({TRANCA_EXAMPLES "/readers_and_writer", std::to_string(server.port()), "10"});
+    auto writer = process::start({TRANCA_EXAMPLES "/readers_and_writer", server.url(), "10"});
     EXPECT_EQ(writer.wait(50ms), std::nullopt);
     reading.release();
     EXPECT_EQ(writer.wait(generous_timeout), exited(0));
@@ -83,9 +84,23 @@ TEST_F(Examples, ReadBesideAReaderButWriteOnlyAfterIt) {
 TEST_F(Examples, WorkOnAQuorumWithADeadMaster) {
     redis_server dead;
     dead.sigkill();
-    EXPECT_THAT(output_of("lock_on_a_quorum", {dead.url(), server.url(), empty_server(1).url()}),
+    EXPECT_THAT(run_example("lock_on_a_quorum", {dead.url(), server.url(), empty_server(1).url()}),
                 ElementsAre(HasSubstr("invoice 1 with fencing token"), HasSubstr("invoice 2"), HasSubstr("invoice 3")));
     EXPECT_THAT(raw.keys(), ElementsAre("lock:invoices:{lock:invoices}:fences"));
+}
+
+using ExamplesInACluster = cluster_fixture;
+
+TEST_F(ExamplesInACluster, RefuseToListTheLocksOfOnlyOneMaster) {
+    for (const auto& address : {url, set.owner_of(0).url()})
+        EXPECT_THAT(run_example("locks_without_ttl", {address}, 1), ElementsAre(HasSubstr("Cluster is not supported")));
+}
+
+TEST_F(ExamplesInACluster, KeepTheKeysOfACommitInOneSlot) {
+    for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"})
+        EXPECT_THAT(run_example(name, {url}), ::testing::Contains("4 items sold"));
+    run_example("readers_and_writer", {url, "10"});
+    EXPECT_THAT(run_example("readers_and_writer", {url}), ElementsAre("alice has -10 and bob has 10"));
 }
 #endif
 
