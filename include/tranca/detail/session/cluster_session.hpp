@@ -126,12 +126,12 @@ private:
     }
 
     // The seeds come first, because only they define which Cluster is ours. A node that reports the Cluster as down may
-    // have missed a failover, so its map lasts only until another node has a better one.
+    // have missed a failover, so its map never replaces another one.
     void update(map_ptr& map) override {
         const auto read_map = [&](node& sender) {
             const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
-            map = parse_map(replies[0], sender, map ? map->members : seeds_);
             const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
+            if (!may_be_cut_off || !map) map = parse_map(replies[0], sender, map ? map->members : seeds_);
             if (may_be_cut_off) throw error(errc::cluster_down, printable(sender.address.host));
             return true;
         };

@@ -57,13 +57,14 @@ public:
         auto& pool = state_.get();
         const blocked_request own{pool.blocked};
         if (own.position > max_size_ / 4 || clock::now() < pool.may_block_from.load()) return std::nullopt;
+        const bool has_just_worked = pool.has_blocked;
         try {
             auto result = run({words}, {}, time + block_overrun).front();
             if (result.is_error()) throw hiredis::to_error(result.text());
             pool.has_blocked = true;
             return result;
         } catch (const error&) {
-            const bool has_just_worked = pool.has_blocked.exchange(false);
+            pool.has_blocked = false;
             if (!has_just_worked) pool.may_block_from = clock::now() + pause_in_blocking;
             return std::nullopt;  // The caller's next request finds out whether the server is gone.
         }
