@@ -18,6 +18,11 @@ struct connection_kind {
     std::shared_ptr<connection> (*connect)(const address& server, milliseconds timeout);
     bool has_contexts;  // Otherwise, it forwards to a function.
     bool can_reconnect;
+    /// If this is set, connect() gets the address of a fake sentinel or Cluster node, which names the server this way.
+    responder (*announce)(const address& server) = nullptr;
+    const char* database = contract_database;
+
+    [[nodiscard]] bool discovers() const { return announce != nullptr; }
 };
 
 inline void PrintTo(const connection_kind& kind, std::ostream* out) { *out << kind.name; }
@@ -62,9 +67,9 @@ protected:
     static constexpr milliseconds timeout{1'000};
 
     /// Runs a command in the suite's database, on a new connection of its own.
-    static redis_value inspect(redis_server& where, const command_args& command) {
+    redis_value inspect(redis_server& where, const command_args& command) const {
         auto raw = where.raw();
-        raw.checked_command({"SELECT", contract_database});
+        raw.checked_command({"SELECT", kind.database});
         return raw.checked_command(command);
     }
     redis_value inspect(const command_args& command) { return inspect(server, command); }
@@ -72,13 +77,22 @@ protected:
     [[nodiscard]] bool is_locked(const acquirable& primitive) { return inspect({"EXISTS", primitive.main_key()}) == 1; }
 
     [[nodiscard]] std::shared_ptr<connection> connect_directly() {
-        return kind.connect(server.tcp(), generous_timeout);
+        return kind.connect(direct_address, generous_timeout);
+    }
+
+    /// Returns the address from which this kind of connection reaches `target`.
+    [[nodiscard]] address address_for(const address& target) {
+        if (!kind.discovers()) return target;
+        return seeds.emplace_back(kind.announce(target)).where();
     }
 
     const connection_kind kind;
     redis_server server{{fast_replication(), contract_password}};
     tcp_proxy proxy{server.tcp()};
-    const std::shared_ptr<connection> owner = kind.connect(proxy.where(), timeout);
+    std::list<fake_server> seeds;
+    const address direct_address = address_for(server.tcp());
+    const address proxied_address = address_for(proxy.where());
+    const std::shared_ptr<connection> owner = kind.connect(proxied_address, timeout);
     connection& redis = *owner;
     const px_lock lock{redis, "thing", {1min}};
 };

@@ -10,12 +10,52 @@ std::shared_ptr<context_pool> filled_pool(const address& server, milliseconds ti
     return std::make_shared<context_pool>([=] { return log_in(server, timeout); }, contract_pool_size);
 }
 
-std::shared_ptr<connection> owned(const address& server, milliseconds timeout) {
-    auto options = options_for(server, timeout);
+connection_options contract_options(milliseconds timeout) {
+    connection_options options;
     options.password = contract_password;
     options.database = std::stoi(contract_database);
     options.connect_timeout = timeout;
+    options.command_timeout = timeout;
+    return options;
+}
+
+std::shared_ptr<connection> owned(const address& server, milliseconds timeout) {
+    auto options = contract_options(timeout);
+    options.host = server.host;
+    options.port = server.port;
     return std::make_shared<connection>(options);
+}
+
+std::shared_ptr<connection> through_sentinel(const address& seed, milliseconds timeout) {
+    auto options = contract_options(timeout);
+    options.sentinels = {{seed.host, seed.port}};
+    options.master_name = "main";
+    return std::make_shared<connection>(options);
+}
+
+std::shared_ptr<connection> through_cluster(const address& seed, milliseconds timeout) {
+    auto options = contract_options(timeout);
+    options.cluster = {{seed.host, seed.port}};
+    options.database = 0;
+    return std::make_shared<connection>(options);
+}
+
+std::string bulk_string(const std::string& text) { return '$' + std::to_string(text.size()) + "\r\n" + text + "\r\n"; }
+
+responder announce_master(const address& server) {
+    const auto master = "*2\r\n" + bulk_string(server.host) + bulk_string(std::to_string(server.port));
+    return [master](const seen_command& command) {
+        return fake_reply{command.text() == "SENTINEL GET-MASTER-ADDR-BY-NAME main" ? master : "*0\r\n"};
+    };
+}
+
+// The owner of all slots is an ordinary server, which can be demoted, and whose scripts need no hash tags.
+responder announce_slots(const address& server) {
+    const auto owner = "*2\r\n" + bulk_string(server.host) + ":" + std::to_string(server.port) + "\r\n";
+    const auto slots = "*1\r\n*3\r\n:0\r\n:16383\r\n" + owner;
+    return [slots](const seen_command& command) {
+        return fake_reply{command.text() == "CLUSTER SLOTS" ? slots : "+OK\r\n"};
+    };
 }
 
 std::shared_ptr<connection> factory(const address& server, milliseconds timeout) {
@@ -71,6 +111,8 @@ std::shared_ptr<connection> function(const address& server, milliseconds timeout
 std::vector<connection_kind> connection_kinds() {
     constexpr bool contexts = true, forwards = false, reconnects = true, stays_broken = false;
     return {{"owned", owned, contexts, reconnects},
+            {"sentinel", through_sentinel, contexts, reconnects, announce_master},
+            {"cluster", through_cluster, contexts, reconnects, announce_slots, "0"},
             {"factory", factory, contexts, reconnects},
             {"borrowed", borrowed, contexts, stays_broken},
             {"pool", pool, contexts, reconnects},

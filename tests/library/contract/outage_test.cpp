@@ -86,7 +86,7 @@ TEST_P(Outage, LeavesNothingForAForkedChildOrTheDestructor) {
     auto outage = rejecting_writes();
     held = {};
     outage.end();
-    if (kind.name == "owned"sv) {
+    if (kind.name == "owned"sv || kind.discovers()) {
         child_process child{[&] { px_lock{*own, "other"}.acquire().release(); }};
         EXPECT_EQ(child.wait(generous_timeout), exited(0));
     }

@@ -65,7 +65,7 @@ TEST_P(HostProcessOfContexts, KeepsUsingItsContextsWithoutAFreeDescriptor) {
 TEST_P(HostProcess, ReleasesAStaticGuardAtExit) {
     const auto exit_with_a_lock = [&] {
         std::atexit([] { ::_exit(0); });  // Spares the static objects that belong to the parent.
-        static const auto own = kind.connect(proxy.where(), timeout);
+        static const auto own = kind.connect(proxied_address, timeout);
         static const auto held = px_lock{*own, "thing"}.acquire();
         std::exit(1);
     };
@@ -78,7 +78,7 @@ TEST_P(HostProcess, ReleasesAStaticGuardAtExit) {
 
 TEST_P(HostProcess, GivesAForkedChildItsOwnConnectionDuringARequest) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
-    const bool opens_its_contexts = kind.name == "owned"sv || kind.name == "factory"sv;
+    const bool opens_its_contexts = kind.name == "owned"sv || kind.name == "factory"sv || kind.discovers();
     proxy.hold("PING");
     auto in_flight = std::async(std::launch::async, [&] { redis.connect(); });
     auto queued = std::async(std::launch::async, [&] { redis.connect(); });

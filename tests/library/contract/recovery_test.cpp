@@ -32,7 +32,9 @@ std::vector<scenario> scenarios() {
         for (const auto fault : {event::restart, event::idle_timeout, event::silent_drop, event::failover,
                                  event::lost_reply, event::short_stall, event::long_stall}) {
             for (const auto operation : {call::acquire, call::wait, call::extend, call::release, call::commit}) {
-                for (const auto lock : {subject::lock, subject::fenced, subject::multi})
+                all.push_back({kind, fault, operation, subject::lock});
+                if (kind.discovers()) continue;  // Its pools are those of "owned", which covers the other primitives.
+                for (const auto lock : {subject::fenced, subject::multi})
                     all.push_back({kind, fault, operation, lock});
                 if (operation != call::commit) all.push_back({kind, fault, operation, subject::permit});
             }
@@ -135,7 +137,7 @@ protected:
     // The old master becomes a replica of the new one, and answers its connections with READONLY.
     void fail_over() {
         master = &promoted.emplace(redis_server_options{fast_replication(), contract_password});
-        inspect({"MIGRATE", "127.0.0.1", std::to_string(master->port()), "", contract_database, "10000", "COPY", "AUTH",
+        inspect({"MIGRATE", "127.0.0.1", std::to_string(master->port()), "", kind.database, "10000", "COPY", "AUTH",
                  contract_password, "KEYS", primitive.main_key(), second_key});
         proxy.redirect(master->tcp());
         server.checked_command({"CONFIG", "SET", "masterauth", contract_password});

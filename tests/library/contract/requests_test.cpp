@@ -26,8 +26,8 @@ TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
     check(fenced_lock{redis, "fenced"});
     check(multi_lock{redis, {"first", "second"}});
     check(clock_semaphore{redis, "clock", 1});
-    check(fair_semaphore{redis, "fair", 1});
-    check(guarded_semaphore{redis, "guarded", 1});
+    check(fair_semaphore{redis, "{fair}", 1});
+    check(guarded_semaphore{redis, "{guarded}", 1});
     check(atomic_semaphore{redis, "atomic", 1});
 }
 
@@ -126,7 +126,7 @@ TEST_P(Requests, RunATransactionWithMultiWhereverThereIsAContext) {
     EXPECT_TRUE(replies[1].succeeded());
     EXPECT_EQ(replies[2].integer(), 1);
     EXPECT_EQ(proxy.commands("MULTI"), kind.has_contexts ? 1U : 0U);
-    EXPECT_TRUE(error_of([&] { return redis.transaction({{"INCR", "b"}, {"INCR", "a"}}); }).in_doubt());
+    EXPECT_TRUE(error_of([&] { return redis.transaction({{"INCR", "{a}b"}, {"INCR", "a"}}); }).in_doubt());
 }
 
 TEST_P(Requests, ContinueAfterAnErrorReply) {
@@ -146,7 +146,7 @@ TEST_P(Requests, AreNeverResent) {
 }
 
 TEST_P(Requests, AreNotRepeatedIfAnErrorQuotesThatOfAReplica) {
-    const command_list writes{{"INCR", "a"}, {"XCLAIM", "READONLY You can't", "group", "consumer", 0, "1-1"}};
+    const command_list writes{{"INCR", "a"}, {"XCLAIM", "READONLY You can't {a}", "group", "consumer", 0, "1-1"}};
     EXPECT_TRUE(error_of([&] { return lock.acquire().commit(writes); }).in_doubt());
     EXPECT_EQ(inspect({"GET", "a"}), "1");
     EXPECT_TRUE(error_of([&] { return redis.transaction(writes); }).in_doubt());
