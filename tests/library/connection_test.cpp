@@ -68,22 +68,15 @@ TEST_F(Connection, RestoresUserAndDatabaseWhenItReconnects) {
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
 }
 
-TEST_F(Connection, ExplainsAUrlThatNeedsAnAdapter) {
-    for (const char* const url : {"rediss-cluster://:s3cret@a", "redis-sentinel://:s3cret@a,b/m",
-                                  "redis-cluster://:s3cret@a", "redis://:s3cret@a,b"})
-        EXPECT_THAT(error_of([&] { connection{url}; }).what(),
-                    AllOf(HasSubstr("an adapter for your own Redis client"), Not(HasSubstr("s3cret"))));
-}
-
 TEST_F(Connection, AcceptsTheSchemesOfValkey) {
     EXPECT_EQ(connection{"valkey://" + server.tcp().text()}.command("PING").text(), "PONG");
     EXPECT_TRUE(connection_options::parse("valkeys://h").tls);
 }
 
-TEST_F(Connection, RecommendsNoSchemeThatItRejects) {
-    for (const char* const url : {"http://a", "redis://a,b"})
+TEST_F(Connection, RecommendsTheSchemesForSeveralHosts) {
+    for (const char* const url : {"sentinel://:s3cret@a", "redis://:s3cret@a,b"})
         EXPECT_THAT(error_of([&] { connection{url}; }).what(),
-                    Not(AnyOf(HasSubstr("sentinel://"), HasSubstr("cluster://"))));
+                    AllOf(HasSubstr("redis-sentinel://"), HasSubstr("redis-cluster://"), Not(HasSubstr("s3cret"))));
 }
 
 TEST_F(Connection, ExplainsAPortThatExpectsTls) {
@@ -113,11 +106,17 @@ TEST_F(Connection, NamesTheCommandThatFailedInATransaction) {
     EXPECT_THAT(rejected.what(), HasSubstr("(running GET at index 2)"));
 }
 
+TEST_F(Connection, ExplainsTheAddressOfAClusterNode) {
+    const fake_server member{always_error("MOVED 1 127.0.0.1:1")};
+    const px_lock lock{connection{member.url()}, "thing"};
+    EXPECT_TRUE(fails_with(errc::server, "redis-cluster://", [&] { return lock.acquire(); }));
+}
+
 TEST_F(Connection, ExplainsTheAddressOfASentinel) {
     for (const auto* const rejection :
          {"ERR unknown command 'EVAL', with args beginning with: ", "ERR unknown command `EVAL`"}) {
         const fake_server sentinel{always_error(rejection)};
-        EXPECT_TRUE(fails_with(errc::server, "sentinel", [&] {
+        EXPECT_TRUE(fails_with(errc::server, "redis-sentinel://", [&] {
             return px_lock{connection{sentinel.url()}, "thing"}.acquire();
         }));
     }

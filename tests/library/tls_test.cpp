@@ -1,5 +1,7 @@
 // rediss://. Most of these tests need hiredis_ssl, which `tests/run --preset hiredis1` provides on any machine.
 #include "library/library_fixture.hpp"
+#include "support/cluster_set.hpp"
+#include "support/sentinel_set.hpp"
 #include "support/signals.hpp"
 
 #ifdef TRANCA_WITH_TLS
@@ -30,6 +32,11 @@ TEST(TlsOptions, AreRejectedIfTheyWouldBeIgnoredOrMisread) {
 }
 
 #ifndef TRANCA_WITH_TLS
+
+TEST(Tls, IsNotSkippedForSentinelOrClusterIfTheBuildLacksIt) {
+    for (const auto* const url : {"rediss-sentinel://h/m", "rediss-cluster://h"})
+        EXPECT_TRUE(fails_with(errc::tls_failed, [&] { connection{url}; })) << url;
+}
 
 TEST(Tls, SaysWhatToInstallIfTheBuildLacksIt) {
     const auto failure = error_of([] { connection{"rediss://:s3cret@h"}; });
@@ -287,6 +294,56 @@ TEST_F(Tls, NoticesBeforeACommitThatAProxyHasEndedTlsButKeptItsSocketOpen) {
         std::this_thread::sleep_for(1s);
         EXPECT_NO_THROW(held.commit({{"INCR", "done"}}));
     }
+}
+
+TEST_F(Tls, FetchesTheCurrentPasswordWhenItReconnects) {
+    std::string current = "s3cret";
+    auto options = connection_options::parse(url_for(server.tls()));
+    options.fetch_password = [&] { return current; };
+    auto held = px_lock{connection{options}, "thing"}.acquire();
+    current = "rotated";
+    server.set_password(current);
+    kill_connections(server);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST(TlsWithSentinel, FollowsAFailoverAndFetchesOnlyThePasswordOfTheMasters) {
+    sentinel_set group{{.server_password = "s3cret", .sentinel_password = "other", .tls = &certificates()}};
+    auto options = connection_options::parse(group.tls_url() + "?sentinel_password=other&connect_timeout=20s");
+    options.fetch_password = [] { return "s3cret"; };
+    options.tls->ca_file = certificates().unrelated_ca().string();
+    EXPECT_TRUE(fails_with(errc::tls_failed, [&] { connection{options}.connect(); }));
+
+    options.tls->ca_file = certificates().ca().string();
+    auto held = px_lock{connection{options}, "thing", {10min}}.acquire();
+    group.wait_in_sync();
+    const auto old_port = group.master_port();
+    group.master().sigkill();
+    auto& promoted = group.wait_for_another_master(old_port);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(promoted.raw().exists(lock_key), 0);
+}
+
+TEST(TlsWithCluster, FollowsARedirectAndFetchesThePasswordOfEachNode) {
+    cluster_set nodes{6s, &certificates()};
+    nodes.set_user("app", "s3cret", "+@all");
+    auto options = connection_options::parse(nodes.tls_url() + "?check_every=600s&connect_timeout=20s");
+    options.user = "app";
+    options.fetch_password = [] { return "s3cret"; };
+    options.tls->ca_file = certificates().unrelated_ca().string();
+    EXPECT_TRUE(fails_with(errc::tls_failed, [&] { connection{options}.connect(); }));
+
+    options.tls->ca_file = certificates().ca().string();
+    const connection redis{options};
+    const px_lock lock{redis, "thing"};
+    EXPECT_EQ(lock.acquire().release(), release_result::released);
+    const auto slot = static_cast<unsigned>(redis.command("CLUSTER", "KEYSLOT", lock_key).integer());
+    const auto next = (nodes.index_of(nodes.owner_of(slot)) + 1) % cluster_set::masters;
+    nodes.move_slot(slot, next);
+    const auto held = lock.acquire();
+    EXPECT_EQ(nodes.server(next).raw().exists(lock_key), 1);
+    EXPECT_THAT(nodes.server(next).checked_command({"CLIENT", "LIST"}).text, HasSubstr("user=app"));
+    EXPECT_GT(nodes.error_count("MOVED"), 0);
 }
 
 class MutualTls : public Tls {

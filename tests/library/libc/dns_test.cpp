@@ -10,6 +10,7 @@ namespace {
 // Every host name resolves to these ports on 127.0.0.1, in this order.
 std::vector<std::uint16_t> ports;
 std::mutex ports_mutex;
+std::atomic<int> name_lookups{0};
 
 void resolve_names_to(std::vector<std::uint16_t> new_ports) {
     const std::lock_guard lock{ports_mutex};
@@ -42,6 +43,7 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
         *results = make_entry(static_cast<std::uint16_t>(std::stoi(service)), nullptr);
         return 0;
     }
+    ++name_lookups;
     const std::lock_guard lock{ports_mutex};
     for (auto port = ports.rbegin(); port != ports.rend(); ++port)
         *results = make_entry(*port, *results);
@@ -150,6 +152,76 @@ TEST_F(HostName, IsResolvedAgainAfterItsServerWasDemoted) {
     resolve_names_to({promoted.port()});
     const auto held = lock.try_acquire();
     EXPECT_EQ(promoted.raw().exists(lock_key), 1);
+}
+
+class WatchedHostName : public redis_fixture {
+protected:
+    WatchedHostName() { resolve_names_to({server.port()}); }
+
+    [[nodiscard]] std::int64_t client_id() const { return redis.command("CLIENT", "ID").integer(); }
+
+    /// Keeps the connection busy until it has resolved the name again.
+    [[nodiscard]] bool use_until_lookup() const {
+        const int before = name_lookups;
+        return eventually(generous_timeout, [&] {
+            redis.connect();
+            return name_lookups > before;
+        });
+    }
+
+    redis_server& other = empty_server(1);
+    const connection redis{"redis://master.example?check_every=10ms"};
+};
+
+TEST_F(WatchedHostName, IsFollowedAlthoughItsOldServerStaysWritable) {
+    redis.connect();
+    ASSERT_TRUE(use_until_lookup());
+    resolve_names_to({other.port()});
+    ASSERT_TRUE(use_until_lookup());
+    const auto held = px_lock{redis, "thing"}.acquire();
+    EXPECT_EQ(other.raw().exists(lock_key), 1);
+    EXPECT_EQ(raw.exists(lock_key), 0);
+}
+
+TEST_F(WatchedHostName, KeepsItsContextIfALookupFails) {
+    const auto before = client_id();
+    resolve_names_to({});
+    ASSERT_TRUE(use_until_lookup());
+    EXPECT_EQ(client_id(), before);
+}
+
+TEST_F(WatchedHostName, KeepsItsContextWhileItsAddressIsAmongTheAnswers) {
+    const auto before = client_id();
+    resolve_names_to({other.port(), server.port()});
+    ASSERT_TRUE(use_until_lookup());
+    EXPECT_EQ(client_id(), before);
+}
+
+TEST_F(WatchedHostName, DelaysOnlyOneRequestIfALookupHangs) {
+    redis.connect();
+    const int before = name_lookups;
+    std::unique_lock hung_resolver{ports_mutex};
+    auto delayed = std::async(std::launch::async, [&] { return use_until_lookup(); });
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return name_lookups > before; }));
+    std::this_thread::sleep_for(20ms);  // Another lookup would be due.
+    auto next = std::async(std::launch::async, [&] { redis.connect(); });
+    EXPECT_EQ(next.wait_for(generous_timeout), std::future_status::ready);
+    hung_resolver.unlock();
+    EXPECT_TRUE(delayed.get());
+    next.get();
+}
+
+TEST_F(HostName, IsResolvedAgainOnlyAsOftenAsCheckEveryAsks) {
+    resolve_names_to({server.port()});
+    const auto lookups_in_use = [](const connection& redis) {
+        redis.connect();
+        const int before = name_lookups;
+        for (int round = 0; round < 20; ++round)
+            redis.connect();
+        return name_lookups - before;
+    };
+    EXPECT_EQ(lookups_in_use(connection{"redis://master.example"}), 0);
+    EXPECT_LE(lookups_in_use(connection{"redis://master.example?check_every=600s"}), 1);
 }
 
 }  // namespace

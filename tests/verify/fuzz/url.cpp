@@ -24,7 +24,11 @@ void check_parsing(std::string_view url) {
             require(!server.host.empty() && server.port != 0, "a server has no address");
         const auto options = connection_options::parse(url);
         require(options.database >= 0, "the database is negative");
-        require(!url.starts_with("rediss://") || options.tls.has_value(), "rediss:// does not enable TLS");
+        for (const std::string scheme : {"rediss", "valkeys"})
+            for (const auto* const form : {"://", "-sentinel://", "-cluster://"})
+                require(!url.starts_with(scheme + form) || options.tls.has_value(), "the scheme does not enable TLS");
+        require(options.cluster.empty() || options.sentinels.empty(), "the hosts are of two kinds");
+        require(options.sentinels.empty() == options.master_name.empty(), "sentinels and master do not go together");
     } catch (const error& failure) {
         require(failure.reason() == errc::invalid_url, failure.what());
     }
