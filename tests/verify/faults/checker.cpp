@@ -50,6 +50,43 @@ void check_holders(const evidence& of, const reporter& report, bool have_permits
 void check_exclusion(const evidence& of, const reporter& report) { check_holders(of, report, false); }
 void check_limit(const evidence& of, const reporter& report) { check_holders(of, report, true); }
 
+bool may_use_old_master(const evidence& of, const interval& failover, const attempt& acquisition) {
+    const auto delay = acquisition.requested - failover.to - of.stalled(failover.to, acquisition.requested);
+    return delay <= of.by.stale_route->count() * per_ms;
+}
+
+// Asynchronous replication explains an overlap only if one grant can be the old master's and the other the new one's.
+bool failover_explains(const evidence& of, const attempt& from_old, const attempt& from_new) {
+    return std::ranges::any_of(of.failovers, [&](const interval& failover) {
+        return may_use_old_master(of, failover, from_old) && from_new.replied >= failover.from;
+    });
+}
+
+void check_preventable_overlaps(const evidence& of, const reporter& report) {
+    if (!of.by.stale_route) return;
+    for (const auto& [lock, all] : of.locks) {
+        std::vector<const attempt*> holders;
+        for (const auto* next : granted(all)) {
+            if (next->held_until <= next->replied) continue;
+            std::erase_if(holders, [&](const attempt* holder) { return holder->held_until <= next->replied; });
+            for (const auto* holder : holders) {
+                if (!exclude_each_other(*holder, *next)) continue;
+                if (failover_explains(of, *holder, *next) || failover_explains(of, *next, *holder)) continue;
+                report(lock, next->replied, text_of(*next) + " overlaps " + text_of(*holder));
+            }
+            holders.push_back(next);
+        }
+    }
+}
+
+bool has_grant_after_failovers(const evidence& of) {
+    if (of.failovers.empty()) return false;
+    for (const auto& [lock, all] : of.locks)
+        for (const auto* acquisition : granted(all))
+            if (!may_use_old_master(of, of.failovers.back(), *acquisition)) return true;
+    return false;
+}
+
 // A fencing token must be unique, except among readers, and larger than every token returned before it was requested.
 void check_fences(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
@@ -150,7 +187,7 @@ violations check(const history& all, const rules& by, std::string_view only) {
         {"fenced_access", check_register},     {"no_lost_updates", check_updates},
         {"bounded_waits", check_waits},        {"truthful_results", check_results},
         {"no_leaks", check_leftovers},         {"linearizability", check_linearizability},
-        {"no_starvation", check_starvation}};
+        {"no_starvation", check_starvation},   {"no_preventable_overlap", check_preventable_overlaps}};
     if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
         throw std::invalid_argument{"unknown checker: " + std::string{only}};
     const evidence of{all, by};
@@ -170,12 +207,13 @@ std::vector<std::string> checkers_without_input(const history& all, const rules&
         if (std::ranges::none_of(of.locks, [](const auto& lock) { return is_searchable(lock.second); }))
             names.emplace_back("linearizability");
     }
+    if (by.stale_route && !has_grant_after_failovers({all, by})) names.emplace_back("no_preventable_overlap");
     return names;
 }
 
 totals totals_of(const history& all, const rules& by) {
     totals sum;
-    const std::set<std::string> non_fault_events{"continue", "stall"};
+    const std::set<std::string> non_fault_events{"continue", "stall", "failover"};
     for (const auto& line : all)
         if (line.operation == op::nemesis && !non_fault_events.contains(line.attempt)) ++sum.faults;
     const evidence of{all, by};

@@ -23,14 +23,15 @@ using std::chrono::milliseconds;
 
 /// The parameters that a history is checked against.
 struct rules {
-    std::int64_t limit{1};                     // permits of a semaphore
-    milliseconds lateness{500};                // how long after the end of its wait an acquire may return
-    milliseconds idle{500};                    // how long a lock may stay free while a client waits
-    milliseconds ahead{1'000};                 // how far a fencing token may be ahead of the wall clock
-    bool exclusion_may_break{false};           // the fault destroys locks, so the register may reject a holder
-    bool search{false};                        // check linearizability; requires that no lease expires
-    bool resends{false};                       // replies can be lost, so a request may be executed twice
-    std::optional<milliseconds> overtaking{};  // for a fair lock: how much later a request may be and still win
+    std::int64_t limit{1};                      // permits of a semaphore
+    milliseconds lateness{500};                 // how long after the end of its wait an acquire may return
+    milliseconds idle{500};                     // how long a lock may stay free while a client waits
+    milliseconds ahead{1'000};                  // how far a fencing token may be ahead of the wall clock
+    bool exclusion_may_break{false};            // the fault destroys locks, so the register may reject a holder
+    bool search{false};                         // check linearizability; requires that no lease expires
+    bool resends{false};                        // replies can be lost, so a request may be executed twice
+    std::optional<milliseconds> overtaking{};   // for a fair lock: how much later a request may be and still win
+    std::optional<milliseconds> stale_route{};  // how long after a failover a client may still use the old master
 };
 
 struct violation {

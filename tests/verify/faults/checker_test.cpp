@@ -106,6 +106,11 @@ example accepts(const char* checker, const char* name, const history& all, const
     return {checker, name, all, by, false};
 }
 
+const rules with_failovers{.stale_route = 100ms};
+history overlap_around_failover(instant first, instant second) {
+    return joined(fault("failover", 200, 0, 100), acquire("a", first, first + 1), acquire("b", second, second + 1));
+}
+
 class Checker : public ::testing::TestWithParam<example> {};
 
 TEST_P(Checker, ReportsOnlyHistoriesWithAViolation) {
@@ -241,6 +246,11 @@ const std::vector<example> examples{
     accepts("no_starvation", "OvertakenInARace", overtaken, {.overtaking = 200ms}),
     accepts("no_starvation", "OvertakenWhilePaused", joined(overtaken, fault("stop", 1, 2)), fair),
     accepts("no_starvation", "ServedInOrder", joined(acquire("a", 0, 500), acquire("b", 200, 600)), fair),
+    finds("no_preventable_overlap", "OverlapBeforeAFailover", overlap_around_failover(0, 100), with_failovers),
+    accepts("no_preventable_overlap", "LockLostInAFailover", overlap_around_failover(100, 500), with_failovers),
+    accepts("no_preventable_overlap", "OldMasterUsedUntilTheNextCheck", overlap_around_failover(390, 500),
+            with_failovers),
+    finds("no_preventable_overlap", "OldMasterUsedForTooLong", overlap_around_failover(410, 500), with_failovers),
 };
 
 TEST(Checkers, RejectAnUnknownName) {
@@ -252,6 +262,9 @@ TEST(Checkers, ReportThatTheyHadNoInput) {
     using ::testing::IsEmpty;
     EXPECT_THAT(checkers_without_input(holds_in_turn(0, 17, 1), search), ElementsAre("linearizability"));
     EXPECT_THAT(checkers_without_input(holds_in_turn(0, 16, 1), search), IsEmpty());
+    EXPECT_THAT(checkers_without_input(overlap_around_failover(0, 390), with_failovers),
+                ElementsAre("no_preventable_overlap"));
+    EXPECT_THAT(checkers_without_input(overlap_around_failover(0, 410), with_failovers), IsEmpty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Histories, Checker, ::testing::ValuesIn(examples),

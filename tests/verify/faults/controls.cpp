@@ -71,6 +71,34 @@ void lose_held_lock(test_environment& env, const std::string& fault) {
     second.steps.release(held);
 }
 
+void acquire_after_failover(test_environment& env) {
+    scripted_client first{env, 0};
+    first.try_acquire_and_release();
+    env.sentinels().wait_in_sync();
+
+    env.proxy().black_hole_from(testing::sentinel_set::own_address);  // so that the old master is never demoted
+    env.inject("fail_over_manually");
+    std::this_thread::sleep_for(500ms);  // longer than rules::stale_route
+
+    auto held = first.acquire();
+    scripted_client second{env, 1};
+    second.try_acquire_and_release();
+    first.steps.release(held);
+}
+
+void acquire_before_failover(test_environment& env) {
+    scripted_client first{env, 0};
+    env.proxy().black_hole_from(testing::sentinel_set::own_address);  // stops replication
+    auto lost = first.acquire();
+
+    env.inject("fail_over_manually");
+    std::this_thread::sleep_for(500ms);  // longer than rules::stale_route
+
+    scripted_client second{env, 1};
+    second.try_acquire_and_release();
+    first.steps.release(lost);
+}
+
 void outlive_lease(test_environment& env) {
     scripted_client first{env, 0}, second{env, 1};
     auto expired = first.acquire(1s);

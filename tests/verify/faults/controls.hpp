@@ -13,6 +13,12 @@ namespace tranca::faults_test::controls {
 /// Injects a fault that destroys a held lock. The old and the new holder then both increment the register.
 void lose_held_lock(test_environment& env, const std::string& fault);
 
+/// Some time after a manual failover, a client that knew the old master and a new client both request the lock.
+void acquire_after_failover(test_environment& env);
+
+/// Acquires a lock that is never replicated, which the new master then grants to another client.
+void acquire_before_failover(test_environment& env);
+
 /// Lets a lease expire, and releases it only after another client has acquired the lock.
 void outlive_lease(test_environment& env);
 

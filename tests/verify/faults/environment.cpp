@@ -56,7 +56,6 @@ void test_environment::start_servers() {
         urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
         for (std::size_t i = 0; i < testing::sentinel_set::size; ++i)
             add_acl_user(sentinels_->server(i));
-        sentinels_->set_down_after(60s);  // a busy machine must not cause a failover, which may lose a lock
         break;
     case deployment::cluster:
         urls = {cluster_.emplace(60s).url()};
@@ -79,8 +78,11 @@ milliseconds test_environment::between(milliseconds min, milliseconds max) {
 std::vector<redis_server*> test_environment::masters() {
     if (pair_) return {pair_->master().running() ? &pair_->master() : &pair_->replica()};
     if (sentinels_) return {&sentinels_->master()};
-    if (cluster_) return {&cluster_->server(0), &cluster_->server(1), &cluster_->server(2)};
     std::vector<redis_server*> result;
+    if (cluster_) {
+        for (const auto index : cluster_->master_indices())
+            result.push_back(&cluster_->server(index));
+    }
     for (const auto& master : servers_)
         result.push_back(master.get());
     return result;
@@ -124,6 +126,10 @@ void test_environment::stop_client(std::size_t number, milliseconds time) {
     std::this_thread::sleep_for(time);
     victim.resume();
     log_.write({.attempt = "continue", .target = victim.pid()});
+}
+
+void test_environment::record_failover(instant since) const {
+    log_.write({.time = since, .attempt = "failover", .value = now() - since});
 }
 
 // Records the periods in which this thread got no CPU, so that the checkers can allow for a busy machine.

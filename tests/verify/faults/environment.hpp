@@ -74,6 +74,7 @@ public:
     [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
     void kill_client(std::size_t number);  // sends SIGKILL and starts a replacement
     void stop_client(std::size_t number, milliseconds time);
+    void record_failover(instant since) const;  // call it once the new master is known everywhere
 
 private:
     void start_servers();

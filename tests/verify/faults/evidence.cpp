@@ -77,6 +77,8 @@ evidence::evidence(const history& records, const rules& active_rules) : all{reco
         if (line.operation == op::nemesis && line.attempt == "kill") deaths.emplace(line.target, line.time);
         if (line.operation == op::nemesis && line.attempt == "stall")
             stalls_.push_back({line.time, line.time + line.value});
+        if (line.operation == op::nemesis && line.attempt == "failover")
+            failovers.push_back({line.time, line.time + line.value});
         if (line.operation > op::check) continue;
         const auto [position, is_new] = index_of.try_emplace(line.attempt, acquisitions.size());
         if (is_new) acquisitions.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});

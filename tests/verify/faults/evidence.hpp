@@ -52,6 +52,10 @@ struct attempt {
     [[nodiscard]] bool granted() const { return outcome == phase::ok; }
 };
 
+[[nodiscard]] inline bool exclude_each_other(const attempt& acquisition, const attempt& other) {
+    return !acquisition.is_permit && !(acquisition.shared && other.shared);
+}
+
 using attempts = std::vector<attempt>;
 
 struct evidence {
@@ -60,6 +64,7 @@ struct evidence {
     const history& all;
     const rules& by;
     std::map<std::string, attempts> locks;  // each in the order of the invocations
+    std::vector<interval> failovers;        // from the fault until all sentinels or nodes name the new master
 
     /// These return how long a process was paused, or the machine was stalled, between two moments.
     [[nodiscard]] instant stopped(std::int64_t process, instant from, instant to) const;

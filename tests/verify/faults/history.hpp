@@ -48,7 +48,7 @@ struct record {
     instant valid_until{0};  // the expiry that the guard reports
     std::int64_t wall{0};    // microseconds since 1970 when the fencing token was read
     bool writes{false};      // an access that writes
-    std::int64_t value{0};   // register value or stall duration
+    std::int64_t value{0};   // register value, or duration of a stall or failover
     std::int64_t target{0};  // the process that a fault hit
     std::string why{};
 };

@@ -8,10 +8,6 @@ namespace tranca::faults_test {
 
 namespace {
 
-bool exclude_each_other(const attempt& acquisition, const attempt& other) {
-    return !acquisition.is_permit && !(acquisition.shared && other.shared);
-}
-
 // A paused waiter may be granted the lock and keep it for one lease. rules::idle allows for one such waiter, and this
 // returns the time that further ones explain.
 instant further_paused_time(const evidence& of, const attempts& all, const idle_span& span) {

@@ -28,21 +28,52 @@ void lose(test_environment& env, direction flow) {
     proxy.pass();
 }
 
-// Migrates a hash slot that is in use, together with its locks and queues.
-void move_slot(test_environment& env) {
-    auto& owner = env.server();
-    const auto key = owner.checked_command({"RANDOMKEY"});
-    if (key.is_nil()) return;
-    const auto slot = static_cast<unsigned>(owner.checked_command({"CLUSTER", "KEYSLOT", key.text}).integer);
-    env.cluster().move_slot(slot, env.below(testing::cluster_set::masters));
+unsigned slot_of_lock(test_environment& env) {
+    return static_cast<unsigned>(env.server().checked_command({"CLUSTER", "KEYSLOT", "lock:thing"}).integer);
 }
 
-// The restarts are one TTL apart, so that every holder has time to restore its lock on the previous master.
-void restart_masters_in_turn(test_environment& env) {
-    for (auto* const master : env.masters()) {
-        master->restart();
-        sleep_for(env.load().ttl);
-    }
+// Migrates the lock's slot to another master. The pauses let clients meet ASK and TRYAGAIN as well as MOVED.
+void move_slot(test_environment& env) {
+    auto& cluster = env.cluster();
+    const auto slot = slot_of_lock(env);
+    auto& from = cluster.owner_of(slot);
+    auto& to = cluster.server((cluster.index_of(from) + 1) % testing::cluster_set::masters);
+    cluster.begin_move(slot, from, to);
+    sleep_for(env.between(0ms, 50ms));
+    cluster.move_keys(slot, from, to);
+    sleep_for(env.between(0ms, 50ms));
+    cluster.end_move(slot, from, to);
+}
+
+void kill_sentinel_master(test_environment& env) {
+    const auto old = env.sentinels().master_port();
+    const auto since = now();
+    env.sentinels().server_at(old).sigkill();
+    env.sentinels().wait_for_another_master(old);
+    env.record_failover(since);
+}
+
+// The old master stays writable until the sentinels demote it, several seconds later.
+void fail_over_manually(test_environment& env) {
+    const auto old = env.sentinels().master_port();
+    const auto since = now();
+    env.sentinels().fail_over();
+    env.sentinels().wait_for_another_master(old);
+    env.record_failover(since);
+}
+
+// The replica is told to take over, because a short node timeout would let a busy machine cause further failovers.
+void kill_cluster_master(test_environment& env) {
+    auto& cluster = env.cluster();
+    const auto slot = slot_of_lock(env);
+    auto& old = cluster.owner_of(slot);
+    auto& replica = cluster.server(cluster.index_of(old) + testing::cluster_set::masters);
+    const auto since = now();
+    old.sigkill();
+    sleep_for(env.between(10ms, 200ms));
+    replica.checked_command({"CLUSTER", "FAILOVER", "TAKEOVER"});
+    cluster.wait_for_failover(old, slot);
+    env.record_failover(since);
 }
 
 void restart_majority(test_environment& env) {
@@ -73,7 +104,6 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
      [](test_environment& env) { env.stop_client(env.any_client(), env.between(10ms, env.load().ttl * 3 / 2)); }},
     // Servers. A restart loses all data unless the scenario enables persistence.
     {"restart_server", [](test_environment& env) { env.server().restart(); }},
-    {"restart_masters_in_turn", restart_masters_in_turn},
     {"restart_majority", restart_majority},
     {"freeze_two_masters", freeze_two_masters},
     {"freeze_server",
@@ -101,6 +131,9 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
      }},
     {"evict_all", [](test_environment& env) { testing::evict_keys_with_ttl(env.server()); }},
     {"promote_replica", [](test_environment& env) { env.pair().fail_over(); }},
+    {"kill_sentinel_master", kill_sentinel_master},
+    {"kill_cluster_master", kill_cluster_master},
+    {"fail_over_manually", fail_over_manually},
     // Connections.
     {"cut_links", [](test_environment& env) { env.proxy().reset_connections(); }},
     {"delay_links",

@@ -1,5 +1,6 @@
 #include "verify/faults/scenarios.hpp"
 
+#include <thread>
 #include <utility>
 
 #include "verify/faults/controls.hpp"
@@ -12,6 +13,7 @@ using namespace std::chrono_literals;
 using names = std::vector<std::string>;
 
 constexpr std::size_t quorum_size = 5;
+constexpr auto ticket_lifetime = 1'500ms;  // for which a waiter that has died or failed keeps the lock idle
 
 const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
                               "lose_replies", "swallow_reply", "hold_request"};
@@ -155,7 +157,6 @@ void add_redlock(std::vector<scenario>& table, const std::string& kind, names co
 
 // The order is checked only where requests arrive promptly, because a waiter has no place until its ticket does.
 void add_fifo(std::vector<scenario>& table, const std::string& kind) {
-    constexpr auto ticket_lifetime = 1'500ms;  // for which a waiter that has died or failed keeps the lock idle
     constexpr auto overtaking = 50ms;
     const auto add = [&](const std::string& title, names faults, rules by, milliseconds more_idle) -> scenario& {
         by.idle += more_idle;
@@ -176,6 +177,59 @@ void add_fifo(std::vector<scenario>& table, const std::string& kind) {
     threads.environment.clients = 2;
     threads.environment.load.threads = 6;
     table.emplace_back(make_sparse(kind)).by.overtaking = overtaking;
+}
+
+constexpr auto check_every = 250ms;
+constexpr auto stale_route = check_every + 100ms;  // a check may be under way when the master changes
+
+// The servers decide how long a failover takes, so idle time has no useful limit. Grants must resume after it.
+scenario make_failover(const std::string& title, deployment where, const std::string& fault) {
+    auto result = make("fenced", title, {},
+                       {.lateness = 4s, .idle = 10min, .exclusion_may_break = true, .stale_route = stale_route});
+    result.may_violate = {"mutual_exclusion", "truthful_results"};
+    result.environment.kind = where;
+    result.environment.clients = 4;
+    result.environment.load.hold = 60ms;
+    result.environment.load.check_every = check_every;
+    result.environment.load.command_timeout = 4s;  // a check that times out keeps the old route
+    result.script = [fault](test_environment& env) {
+        std::this_thread::sleep_for(500ms);
+        env.inject(fault);
+        std::this_thread::sleep_for(2s);
+    };
+    return result;
+}
+
+void add_failovers(std::vector<scenario>& table) {
+    table.push_back(make_failover("sentinel_killed", deployment::sentinel, "kill_sentinel_master"));
+    table.push_back(make_failover("cluster_killed", deployment::cluster, "kill_cluster_master"));
+    // Two masters that are writable at once issue the same fencing token if they grant in the same millisecond.
+    auto& manual = table.emplace_back(make_failover("sentinel_manual", deployment::sentinel, "fail_over_manually"));
+    manual.may_violate.insert(manual.may_violate.end(), {"increasing_tokens", "no_lost_updates"});
+
+    const auto add_scripted = [&](const std::string& title, void (*script)(test_environment&), milliseconds interval,
+                                  names must_violate) {
+        auto& added = table.emplace_back(make_control("px", title, script, std::move(must_violate)));
+        added.environment.kind = deployment::sentinel;
+        added.environment.load.check_every = interval;
+        added.by.stale_route = stale_route;
+    };
+    add_scripted("sentinel_unreplicated", controls::acquire_before_failover, check_every, {"mutual_exclusion"});
+    add_scripted("sentinel_fresh_route", controls::acquire_after_failover, check_every, {});
+    add_scripted("sentinel_stale_route", controls::acquire_after_failover, 1h,
+                 {"mutual_exclusion", "no_preventable_overlap"});
+}
+
+// A migration loses no data, so it excuses no violation.
+scenario make_resharding(const std::string& kind, milliseconds more_idle) {
+    auto by = for_servers;
+    by.idle += more_idle;
+    auto result = make_faulty(kind, "cluster_resharding", {"move_slot"}, by);
+    result.environment.kind = deployment::cluster;
+    result.environment.load.wait = 4s;
+    result.time = 2s;
+    result.pause = 300ms;
+    return result;
 }
 
 std::vector<scenario> make_scenarios() {
@@ -215,6 +269,9 @@ std::vector<scenario> make_scenarios() {
     add(make_lost_lock("fifo", "flush", "flush_all"));
     add_redlock(table, "redlock", {"mutual_exclusion", "no_lost_updates"});
     add_redlock(table, "fenced_redlock", {"mutual_exclusion", "truthful_results"});
+    add_failovers(table);
+    add(make_resharding("fenced", 0ms));
+    add(make_resharding("fifo", ticket_lifetime));
 
     add_controls(table, "fenced");
     add_lost_locks(table, "fenced");

@@ -29,17 +29,20 @@ void each_field(workload_settings& settings, const auto& use) {
     use("pace", settings.pace);
     use("bug", settings.bug);
     use("command_timeout", settings.command_timeout);
+    use("check_every", settings.check_every);
 }
 
-std::string with_timeouts(const std::string& url, const workload_settings& settings) {
+std::string with_options(const std::string& url, const workload_settings& settings) {
     const auto timeout = std::to_string(settings.command_timeout.count()) + "ms";
-    return url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout;
+    auto result = url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout;
+    if (settings.check_every > 0ms) result += "&check_every=" + std::to_string(settings.check_every.count()) + "ms";
+    return result;
 }
 
 quorum quorum_of(const workload_settings& settings) {
     std::vector<std::string> urls;
     for (const auto& url : settings.urls)
-        urls.push_back(with_timeouts(url, settings));
+        urls.push_back(with_options(url, settings));
     return quorum{urls};
 }
 
@@ -66,7 +69,9 @@ workload_settings settings_from_line(const std::string& line) {
 }
 
 workload::workload(const workload_settings& settings)
-    : settings_{settings}, redis_{with_timeouts(settings.urls.front(), settings)}, masters_{quorum_of(settings)} {}
+    : settings_{settings}, redis_{with_options(settings.urls.front(), settings)} {
+    if (settings.kind.ends_with("redlock")) masters_ = quorum_of(settings);
+}
 
 turn workload::next(std::mt19937_64& random) const {
     std::string name = "thing";
@@ -94,8 +99,8 @@ turn workload::make_turn(const std::vector<std::string>& names, milliseconds ttl
     if (kind == "fifo") return turn_on(fifo_lock{redis_, name, {ttl}});
     if (kind == "read_write") return turn_on(read_write_lock{redis_, name, {ttl}}.write());
     if (kind == "multi_lock") return turn_on(multi_lock{redis_, names, {ttl}});
-    if (kind == "redlock") return turn_on(redlock{masters_, name, {ttl}});
-    if (kind == "fenced_redlock") return turn_on(redlock{masters_, name, {ttl}}.fenced());
+    if (kind == "redlock") return turn_on(redlock{*masters_, name, {ttl}});
+    if (kind == "fenced_redlock") return turn_on(redlock{*masters_, name, {ttl}}.fenced());
     if (kind == "atomic_semaphore") return turn_on(atomic_semaphore{redis_, name, limit, {ttl}});
     if (kind == "guarded_semaphore") return turn_on(guarded_semaphore{redis_, name, limit, {ttl}, {300ms}});
     if (kind != "clock_semaphore") throw std::runtime_error{"unknown kind of lock: " + kind};

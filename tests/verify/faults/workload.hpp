@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -48,6 +49,7 @@ struct workload_settings {
     faults_test::pace pace{faults_test::pace::dense};
     faults_test::injected_bug bug{faults_test::injected_bug::none};
     milliseconds command_timeout{300};
+    milliseconds check_every{0};  // 0 for the library's default
 };
 
 /// These pass the settings to a client process.
@@ -78,7 +80,7 @@ private:
 
     workload_settings settings_;
     connection redis_;
-    quorum masters_;
+    std::optional<quorum> masters_;  // only for a redlock
 };
 
 }  // namespace tranca::faults_test
