@@ -256,7 +256,9 @@ std::vector<scenario> make_scenarios() {
     // The semaphore from Redis in Action sets no TTL on its keys.
     auto& guarded = add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients));
     guarded.may_violate = {"no_leaks"};
-    guarded.environment.load.hold = 80ms;  // longer than an acquire takes, or some permits stay unused
+    // It counts as idle until all permits are held at once, and acquires run one at a time. A hold must therefore
+    // outlast several of them, even on a busy machine.
+    guarded.environment.load.hold = 300ms;
     add(make_data_loss("fenced", "flush", "flush_all", {"mutual_exclusion", "truthful_results"}));
     auto& restarted = add(make_faulty("fenced", "restart_on_disk", {"restart_server"}, for_servers));
     restarted.environment.on_disk = true;
