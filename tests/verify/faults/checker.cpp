@@ -87,7 +87,7 @@ bool has_grant_after_failovers(const evidence& of) {
     return false;
 }
 
-// A fencing token must be unique, except among readers, and larger than every token returned before it was requested.
+// A fencing token must be unique, and larger than every token returned before it was requested.
 void check_fences(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         auto known = granted(all);
@@ -96,21 +96,15 @@ void check_fences(const evidence& of, const reporter& report) {
         std::ranges::stable_sort(in_request_order, {}, &attempt::requested);
         std::map<std::uint64_t, const attempt*> owners;
         const attempt* largest = nullptr;
-        std::uint64_t largest_of_writers = 0;
         auto next = known.begin();
         for (const auto* acquisition : in_request_order) {
             const auto [owner, is_new] = owners.try_emplace(acquisition->fence, acquisition);
-            if (!is_new && !(acquisition->shared && owner->second->shared))
+            if (!is_new)
                 report(lock, acquisition->replied, acquisition->id + " has the fencing token of " + owner->second->id);
             for (; next != known.end() && (*next)->replied < acquisition->requested; ++next) {
                 if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
-                if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
             }
-            if (largest == nullptr) continue;
-            const bool is_larger = acquisition->shared
-                                       ? acquisition->fence > largest_of_writers && acquisition->fence >= largest->fence
-                                       : acquisition->fence > largest->fence;
-            if (!is_larger)
+            if (largest != nullptr && acquisition->fence <= largest->fence)
                 report(lock, acquisition->replied,
                        acquisition->id + " requested after the grant to " + largest->id +
                            " but its fencing token is not larger");

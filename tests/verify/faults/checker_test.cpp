@@ -134,7 +134,7 @@ const auto clean = joined(acquire("a", 0, 1, {.fence = 10, .until = 360}), acces
                           release("late", 1'002, 1'003, phase::failed), release("e", 1'004, 1'005));
 
 const auto next = acquire("b", 50, 100, {.fence = 2});
-const auto reader = acquire("r", 0, 1, {.fence = 9, .shared = true});
+const auto reader = acquire("r", 0, 1, {.shared = true});
 const auto idle =
     joined(acquire("a", 0, 1), release("a", 10, 11), acquire("b", 5, 600, {.fence = 2}));  // free from 11 to 600
 history paused_waiter(const std::string& attempt, instant from, instant to) {

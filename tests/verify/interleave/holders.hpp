@@ -38,7 +38,6 @@ public:
     }
 
     void leave(std::size_t client) { holding_.leave(client); }
-    [[nodiscard]] bool is_holder(std::size_t client) const { return holding_.contains(client); }
 
     [[nodiscard]] const std::string& letters() const { return letters_; }  // all holders so far, in order
 
