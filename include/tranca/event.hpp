@@ -25,8 +25,7 @@ inline namespace TRANCA_ABI {
 /// library holds an internal mutex, and without passwords or owner tokens. The handler may run on any thread, so it
 /// must be thread-safe. Its exceptions are ignored.
 struct event {
-    /// The type of an event. The numeric values are stable, but later versions may add more. A connection reports only
-    /// `asked`, the outcomes of an acquire and of a release, and `lease_lost`.
+    /// The type of an event. The numeric values are stable, but later versions may add more.
     enum class kind {
         /// A release found that the lease had already expired.
         release_expired = 0,
@@ -36,10 +35,6 @@ struct event {
         release_unknown = 2,
         /// A lease was lost while its guard still held it. `detail` contains the reason.
         lease_lost = 3,
-        /// A renewal failed with a permanent error. Consecutive failures for the same reason are reported once.
-        renewal_refused = 4,
-        /// A wait without a deadline is continuing through an outage. This is reported once per wait and outage.
-        server_unavailable = 6,
         /// An acquire has started. It is followed by `acquired`, `busy`, `failed` or `in_doubt`.
         asked = 7,
         acquired = 8,
@@ -51,14 +46,6 @@ struct event {
         in_doubt = 11,
         /// The holder released, committed, detached or abandoned the lock while its lease was valid.
         released = 12,
-        /// A lease was renewed in the background.
-        renewed = 13,
-        /// Background work or an executor threw the exception that `detail` describes. `key` may be empty.
-        background_error = 14,
-        /// A master was replaced, hash slots moved, or a DNS record changed, as `detail` describes. `key` is empty.
-        topology_changed = 15,
-        /// The sentinels, the Cluster or DNS stopped responding. This is reported once per outage, and `key` is empty.
-        discovery_failed = 16,
     };
 
     /// The type of the event, which determines which other fields are set.
@@ -67,7 +54,7 @@ struct event {
     /// The Redis key of the lock, which is the first in sorted order if it has several.
     std::string_view key;
 
-    /// The reason for a failure, or a description of a topology change.
+    /// The reason for a failure.
     std::string_view detail{};
 
     /// The wait time for the outcome of an acquire, or the hold time for a release.
@@ -84,11 +71,7 @@ struct event {
     case event::kind::release_expired:
     case event::kind::release_taken:
     case event::kind::release_unknown:
-    case event::kind::lease_lost:
-    case event::kind::renewal_refused:
-    case event::kind::background_error:
-    case event::kind::discovery_failed:
-    case event::kind::server_unavailable: return true;
+    case event::kind::lease_lost: return true;
     default: return false;
     }
 }
@@ -100,18 +83,12 @@ struct event {
     case event::kind::release_taken: return "release_taken";
     case event::kind::release_unknown: return "release_unknown";
     case event::kind::lease_lost: return "lease_lost";
-    case event::kind::renewal_refused: return "renewal_refused";
-    case event::kind::server_unavailable: return "server_unavailable";
     case event::kind::asked: return "asked";
     case event::kind::acquired: return "acquired";
     case event::kind::busy: return "busy";
     case event::kind::failed: return "failed";
     case event::kind::in_doubt: return "in_doubt";
     case event::kind::released: return "released";
-    case event::kind::renewed: return "renewed";
-    case event::kind::background_error: return "background_error";
-    case event::kind::topology_changed: return "topology_changed";
-    case event::kind::discovery_failed: return "discovery_failed";
     }
     return "unknown";
 }

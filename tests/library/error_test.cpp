@@ -15,11 +15,11 @@ static_assert(std::is_base_of_v<error, lease_lost>);
 static_assert(std::is_nothrow_copy_constructible_v<error>, "copying an exception must not throw");
 static_assert(!std::is_convertible_v<int, errc>);
 
-/// Enumerates the error codes, which are numbered consecutively from 1.
+/// Enumerates the error codes, whose numbers have gaps.
 std::vector<errc> every_code() {
     std::vector<errc> all;
-    while (error_category().message(static_cast<int>(all.size()) + 1) != "unknown error")
-        all.push_back(static_cast<errc>(all.size() + 1));
+    for (int value = 1; value < 100; ++value)
+        if (error_category().message(value) != "unknown error") all.push_back(static_cast<errc>(value));
     return all;
 }
 
@@ -27,8 +27,8 @@ TEST(Errc, EveryCodeHasDistinctMessage) {
     std::set<std::string> messages;
     for (const auto code : every_code())
         messages.insert(make_error_code(code).message());
-    EXPECT_EQ(messages.size(), 34U);
-    EXPECT_EQ(every_code().size(), 34U);
+    EXPECT_EQ(messages.size(), 31U);
+    EXPECT_EQ(every_code().size(), 31U);
     EXPECT_EQ(error_category().message(0), "unknown error");
     EXPECT_STREQ(error_category().name(), "tranca");
 }
@@ -37,9 +37,10 @@ TEST(Errc, IsPrintedAsTheNameOfItsEnumerator) {
     // A name that was inserted in the wrong place would shift at least one of these.
     EXPECT_EQ(to_string(errc::invalid_argument), "invalid_argument");
     EXPECT_EQ(to_string(errc::cluster_down), "cluster_down");
-    EXPECT_EQ(to_string(errc::internal), "internal");
+    EXPECT_EQ(to_string(errc::unavailable), "unavailable");
     EXPECT_EQ(to_string(errc{}), "unknown");
-    EXPECT_EQ(to_string(static_cast<errc>(every_code().size() + 1)), "unknown");
+    for (const int retired : {28, 31, 34})
+        EXPECT_EQ(to_string(static_cast<errc>(retired)), "unknown");
     EXPECT_EQ((std::ostringstream{} << errc::timeout).str(), "timeout");
 }
 
@@ -55,9 +56,8 @@ TEST(Errc, IsTemporaryWheneverARetryMayHelp) {
     const std::set<errc> server_states{errc::out_of_memory, errc::read_only,    errc::loading,     errc::busy_script,
                                        errc::try_again,     errc::cluster_down, errc::master_down, errc::no_replicas,
                                        errc::misconf,       errc::unblocked,    errc::max_clients, errc::unavailable};
-    const std::set<errc> others{errc::connect_failed,  errc::timeout, errc::connection_lost,
-                                errc::moved,           errc::ask,     errc::no_resources,
-                                errc::too_few_replicas};
+    const std::set<errc> others{errc::connect_failed, errc::timeout, errc::connection_lost,
+                                errc::moved,          errc::ask,     errc::no_resources};
     for (const auto code : every_code()) {
         EXPECT_EQ((error{code, "x"}.temporary()), server_states.contains(code) || others.contains(code));
     }

@@ -59,12 +59,9 @@ inline constexpr std::array error_table{
     error_traits{errc::unavailable, "", "the server or a proxy is unavailable", remedy::retry},
     error_traits{errc::stopped, "", "stopped"},
     error_traits{errc::lease_lost, "", "the lease was lost"},
-    error_traits{errc::limit_differs, "", "the semaphore has a different limit on the server"},
     error_traits{errc::forked, "", "belongs to the parent process"},
     error_traits{errc::no_resources, "", "out of threads, file descriptors or memory", remedy::retry},
-    error_traits{errc::too_few_replicas, "", "too few replicas acknowledged the write", remedy::retry},
     error_traits{errc::unknown_master, "", "no sentinel knows the master"},
-    error_traits{errc::internal, "", "unexpected exception"},
 };
 
 [[nodiscard]] inline error_traits traits_of(errc code) noexcept {
@@ -86,7 +83,6 @@ inline constexpr std::array error_table{
     case errc::authentication:
     case errc::no_permission:
     case errc::wrong_type:
-    case errc::limit_differs:
     case errc::unknown_master: return error_kind::misconfigured;
     case errc::lease_lost: return error_kind::lease_lost;
     case errc::stopped: return error_kind::stopped;
