@@ -16,7 +16,6 @@
 #include <tranca/detail/leases/claim_requests.ipp>
 #include <tranca/detail/leases/guard_renewer.ipp>
 #include <tranca/detail/leases/holder_store.ipp>
-#include <tranca/detail/leases/lock_store.ipp>
 #include <tranca/detail/leases/lockable_state.ipp>
 #include <tranca/detail/leases/reporters.ipp>
 #include <tranca/detail/leases/server_primitive.ipp>
@@ -25,12 +24,10 @@
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
-#include <tranca/detail/recovery/recovery_policy.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>
 #include <tranca/detail/session/session.ipp>
 #include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/system/process_identity.ipp>
-#include <tranca/detail/util/durations.ipp>
 #include <tranca/detail/waiting/local_queues.ipp>
 #include <tranca/detail/waiting/wait_policy.ipp>

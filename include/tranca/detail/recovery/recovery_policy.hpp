@@ -33,7 +33,20 @@ public:
         : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
 
     /// Returns the step after a failure, `elapsed` after the start of the operation.
-    [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept;
+    [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
+        const auto reason = failure.reason();
+        if (failure.in_doubt()) outcome_ = effect::in_doubt;
+        if (!can_reconnect_ || (failure.in_doubt() && !tolerates_doubt(reason))) return step::give_up;
+        if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
+        if (kind_ == operation::application_command) return step::give_up;
+
+        if (has_retried_) return step::give_up;
+        has_retried_ = true;
+        const bool is_replica = reason == errc::read_only || reason == errc::master_down;
+        if (is_replica || reason == errc::connection_lost) return step::reconnect;
+        const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
+        return may_have_been_dropped_silently ? step::repeat : step::give_up;
+    }
 
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return outcome_; }
@@ -41,7 +54,9 @@ public:
 private:
     static constexpr std::chrono::seconds longest_migration{1};
 
-    [[nodiscard]] bool tolerates_doubt(errc reason) const noexcept;
+    [[nodiscard]] bool tolerates_doubt(errc reason) const noexcept {
+        return kind_ == operation::repeatable || (kind_ == operation::claim_without_ttl && reason != errc::timeout);
+    }
 
     operation kind_;
     bool can_reconnect_;
@@ -53,7 +68,3 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
-
-#ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/recovery/recovery_policy.ipp>
-#endif

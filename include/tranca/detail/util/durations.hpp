@@ -16,13 +16,22 @@ namespace detail {
 /// The longest TTL or timeout that is accepted, about 100 years.
 inline constexpr milliseconds longest_duration = std::chrono::hours{24 * 365 * 100};
 
-[[noreturn]] void reject_duration(milliseconds value, std::string_view option, const std::string& rule);
+[[noreturn]] inline void reject_duration(milliseconds value, std::string_view option, const std::string& rule) {
+    throw error(errc::invalid_argument, std::string{option} + " (" + std::to_string(value.count()) + " ms) " + rule);
+}
 
 /// Throws errc::invalid_argument, naming `option`, if the value is negative.
-void require_not_negative(milliseconds value, std::string_view option);
+inline void require_not_negative(milliseconds value, std::string_view option) {
+    if (value < milliseconds::zero()) reject_duration(value, option, "must not be negative");
+}
 
 /// Throws errc::invalid_argument, naming `option`, unless 0 < value <= longest_duration.
-void require_positive(milliseconds value, std::string_view option);
+inline void require_positive(milliseconds value, std::string_view option) {
+    if (value <= milliseconds::zero()) reject_duration(value, option, "must be longer than 0 ms");
+    if (value > longest_duration)
+        reject_duration(value, option,
+                        "must not be longer than " + std::to_string(longest_duration.count()) + " ms (100 years)");
+}
 
 /// Rounds any duration up to whole milliseconds, saturating at milliseconds::max() and min(). Throws for NaN.
 template <class Rep, class Period>
@@ -64,7 +73,3 @@ template <class Clock, class Duration>
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
-
-#ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/util/durations.ipp>
-#endif
