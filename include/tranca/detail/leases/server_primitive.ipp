@@ -8,6 +8,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+// The algorithm is repeated for two independent reasons: after a failure, as often as `retries` allows, and once after
+// an answer that was already out of date when it arrived.
 TRANCA_INLINE guard server_primitive::attempt(lock_wait* wait) const {
     store().check_permissions();
     const auto kind = store().has_ttl() ? operation::repeatable : operation::claim_without_ttl;
@@ -29,9 +31,10 @@ TRANCA_INLINE guard server_primitive::attempt(lock_wait* wait) const {
         } catch (const error& failure) {
             const bool may_be_granted = failure.in_doubt() || requests.has_begun();
             if (may_be_granted) store().release_later(owner);
-            const bool may_retry =
-                retries.on_failure(may_be_granted ? with_effect(failure, effect::in_doubt) : failure);
+            const error cause = may_be_granted ? with_effect(failure, effect::in_doubt) : failure;
+            const bool may_retry = retries.on_failure(cause);
             if (may_retry) continue;
+
             // After a timeout, the claim may still arrive later than its cleanup.
             const bool is_cleaned_up = store().unconfirmed().empty() && failure.reason() != errc::timeout;
             throw with_effect(failure, is_cleaned_up ? effect::none : retries.outcome());
@@ -40,10 +43,9 @@ TRANCA_INLINE guard server_primitive::attempt(lock_wait* wait) const {
 
         // One of those releases may have freed the lock, or connecting may have used up the lease.
         const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
-        if (has_second_chance && (may_be_free_now || is_expired(held))) {
-            has_second_chance = false;
-            continue;  // The destructor of `held` releases an expired lock.
-        }
+        const bool needs_second_chance = has_second_chance && (may_be_free_now || is_expired(held));
+        has_second_chance = false;
+        if (needs_second_chance) continue;  // The destructor of `held` releases an expired lock.
         require_unexpired(held);
         return held;
     }
