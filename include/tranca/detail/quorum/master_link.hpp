@@ -106,6 +106,19 @@ private:
         }
     }
 
+    // If its caller repeats a release too, that one must find the key, or the outcome would stay unknown.
+    void prepend_unconfirmed(ballots& batch) {
+        const auto is_superseded = [&](const auto& failed) {
+            return std::any_of(batch.begin(), batch.end(), [&](const auto& each) {
+                return each->request.kind == request_kind::release && each->request.owner == failed->request.owner;
+            });
+        };
+        unconfirmed_.erase(std::remove_if(unconfirmed_.begin(), unconfirmed_.end(), is_superseded), unconfirmed_.end());
+        batch.insert(batch.begin(), unconfirmed_.begin(), unconfirmed_.end());
+        unconfirmed_.clear();
+    }
+
+    // Unlocks the mutex during the round trip, and returns whether the master has answered.
     bool send_queue(std::unique_lock<std::mutex>& lock) noexcept {
         auto batch = std::exchange(queue_, {});
         silent_since_ = (std::min)(silent_since_, batch.front()->start);
@@ -113,16 +126,7 @@ private:
         std::optional<error> failure;
         lock.unlock();
         try {
-            // If its caller repeats a release too, that one must find the key, or the outcome would stay unknown.
-            const auto is_superseded = [&](const auto& failed) {
-                return std::any_of(batch.begin(), batch.end(), [&](const auto& each) {
-                    return each->request.kind == request_kind::release && each->request.owner == failed->request.owner;
-                });
-            };
-            unconfirmed_.erase(std::remove_if(unconfirmed_.begin(), unconfirmed_.end(), is_superseded),
-                               unconfirmed_.end());
-            batch.insert(batch.begin(), unconfirmed_.begin(), unconfirmed_.end());
-            unconfirmed_.clear();
+            prepend_unconfirmed(batch);
             std::vector<command_words> commands;
             for (const auto& each : batch)
                 commands.push_back(words_of(each->request.command));
@@ -134,12 +138,13 @@ private:
         }
         lock.lock();
 
+        const bool has_answered = !replies.empty();
         for (std::size_t i = 0; i < batch.size(); ++i) {
-            if (replies.empty()) on_failure(batch[i], failure);
-            else on_reply(batch[i], replies[i]);
+            if (has_answered) on_reply(batch[i], replies[i]);
+            else on_failure(batch[i], failure);
         }
-        if (!replies.empty()) silent_since_ = (clock::time_point::max)();
-        return !replies.empty();
+        if (has_answered) silent_since_ = (clock::time_point::max)();
+        return has_answered;
     }
 
     void on_reply(const std::shared_ptr<ballot>& sent, const reply& answer) noexcept try {
