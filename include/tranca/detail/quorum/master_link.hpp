@@ -68,9 +68,12 @@ public:
 
     void post(const std::shared_ptr<ballot>& next) {
         constexpr std::size_t max_backlog = 10'000;
-        const bool is_needless = next->request.kind == request_kind::release && cancel_claim(next->request.owner);
-        if (is_needless) next->record(index_, vote::no);
-        if (is_needless && !queue_.empty()) return;  // Failed releases need one request to take them along.
+        const bool is_canceled = next->request.kind == request_kind::release && cancel_claim(next->request.owner);
+        if (is_canceled) {
+            next->record(index_, vote::no);
+            // On an empty queue it is sent anyway, because unconfirmed releases travel only with another request.
+            if (!queue_.empty()) return;
+        }
         if (queue_.size() >= max_backlog) return next->record(index_, vote::failed);
         queue_.push_back(next);
         has_work_.notify_one();
