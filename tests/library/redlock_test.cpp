@@ -25,8 +25,8 @@ TEST(Tally, IsWonByMoreThanHalfOfAllMasters) {
         EXPECT_TRUE(tally_of(votes).is_won()) << votes;
     for (const auto* const votes : {"?", "yn", "yxx", "yynn", "yy?xx"})
         EXPECT_FALSE(tally_of(votes).is_won()) << votes;
-    EXPECT_TRUE(tally_of("yynx?").may_be_won());
-    EXPECT_FALSE(tally_of("ynnx?").may_be_won());
+    EXPECT_TRUE(tally_of("yynx?").needs_more_votes(detail::request_kind::claim));
+    EXPECT_FALSE(tally_of("ynnx?").needs_more_votes(detail::request_kind::claim));
 }
 
 TEST(Tally, CountsAFailureNeitherAsAnAnswerNorAsADenial) {

@@ -74,9 +74,7 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
     // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
     // because its lease is at stake.
     const auto patience = quorum_patience + 2 * (clock::now() - sent->start);
-    while (!result.is_won() && !result.is_denied()) {
-        const bool may_reveal_a_loss = sent->request.kind != request_kind::claim && result.may_be_denied();
-        if (!result.may_be_won() && !may_reveal_a_loss) break;
+    while (result.needs_more_votes(sent->request.kind)) {
         const auto deadline = masters.silent_since(*sent) + patience;
         if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock);
         else if (clock::now() < deadline) sent->changed.wait_until(lock, deadline);

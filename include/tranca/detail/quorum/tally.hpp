@@ -38,13 +38,19 @@ struct tally {
     [[nodiscard]] std::size_t majority() const noexcept { return votes.size() / 2 + 1; }
 
     [[nodiscard]] bool is_won() const noexcept { return count(vote::yes) >= majority(); }
-    [[nodiscard]] bool may_be_won() const noexcept { return count(vote::yes) + count(vote::pending) >= majority(); }
     [[nodiscard]] bool is_answered() const noexcept { return count(vote::yes) + count(vote::no) >= majority(); }
     [[nodiscard]] bool may_be_answered() const noexcept { return votes.size() - count(vote::failed) >= majority(); }
 
     /// Returns whether the vote is lost even if all masters without an answer would have said yes.
     [[nodiscard]] bool is_denied() const noexcept { return votes.size() - count(vote::no) < majority(); }
-    [[nodiscard]] bool may_be_denied() const noexcept { return count(vote::yes) + count(vote::failed) < majority(); }
+
+    /// Returns whether the pending votes could still win the request, or show a holder that it has lost the lock.
+    [[nodiscard]] bool needs_more_votes(request_kind kind) const noexcept {
+        if (is_won() || is_denied()) return false;
+        const bool may_be_won = count(vote::yes) + count(vote::pending) >= majority();
+        const bool may_be_denied = count(vote::yes) + count(vote::failed) < majority();
+        return may_be_won || (kind != request_kind::claim && may_be_denied);
+    }
 
     /// Describes the failed masters. The error is temporary if one of their failures is, and likewise in doubt.
     [[nodiscard]] error no_majority() const {
