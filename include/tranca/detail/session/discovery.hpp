@@ -126,8 +126,10 @@ private:
         std::optional<error> failure;
     };
 
-    /// Sets the route or throws. What it leaves stays in use, so that a holder keeps its lease while nobody answers.
-    /// Calls never overlap.
+    /// Brings `route` up to date, which is null if none is known and must not be null on return. Calls never overlap.
+    ///
+    /// If this throws, requests go on using whatever `route` then contains, so that a holder keeps its lease while
+    /// nobody answers. A route that is known to be wrong must therefore be reset first, which makes the requests fail.
     virtual void update(std::shared_ptr<Route>& route) = 0;
 
     virtual node_ptr master_of(std::string_view key) = 0;
