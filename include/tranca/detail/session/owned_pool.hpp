@@ -52,20 +52,21 @@ public:
     }
 
     // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking keeps
-    // failing, as it does through some proxies, the pool leaves it for a while.
+    // failing, as it does through some proxies, the pool suspends blocking for `pause_in_blocking`.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) override {
         auto& pool = state_.get();
         const blocked_request own{pool.blocked};
-        if (own.position > max_size_ / 4 || clock::now() < pool.may_block_from.load()) return std::nullopt;
-        const bool has_just_worked = pool.has_blocked;
+        const bool is_over_quota = own.count_at_start > max_size_ / 4;
+        if (is_over_quota || clock::now() < pool.may_block_from.load()) return std::nullopt;
+        const bool has_previous_block_worked = pool.has_last_block_worked;
         try {
             auto result = run({words}, {}, time + block_overrun).front();
             if (result.is_error()) throw hiredis::to_error(result.text());
-            pool.has_blocked = true;
+            pool.has_last_block_worked = true;
             return result;
         } catch (const error&) {
-            pool.has_blocked = false;
-            if (!has_just_worked) pool.may_block_from = clock::now() + pause_in_blocking;
+            pool.has_last_block_worked = false;
+            if (!has_previous_block_worked) pool.may_block_from = clock::now() + pause_in_blocking;
             return std::nullopt;  // The caller's next request finds out whether the server is gone.
         }
     }
@@ -105,7 +106,7 @@ private:
         clock::time_point next_lookup = (clock::time_point::min)();
 
         std::atomic<int> blocked{0};
-        std::atomic<bool> has_blocked{false};
+        std::atomic<bool> has_last_block_worked{false};
         std::atomic<clock::time_point> may_block_from{(clock::time_point::min)()};
     };
 
@@ -113,7 +114,7 @@ private:
         ~blocked_request() { --count; }
 
         std::atomic<int>& count;
-        const int position = ++count;
+        const int count_at_start = ++count;
     };
 
     // One use of the pool, from the start of the wait until the context is given back.
