@@ -214,9 +214,7 @@ private:
             }
             const bool is_outage = use.generation != pool.generation;  // An open context has failed as well.
             if (is_outage) return;
-            const auto time_lost = clock::now() - start;  // A proxy at its limit may leave a connection hanging.
-            pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
-            pool.may_block_from = pool.refused_until + pause_in_blocking;  // A release would wait behind the block.
+            pause_growth(pool, clock::now() - start);
             return;
         }
         ++pool.in_use;
@@ -224,6 +222,12 @@ private:
         if (use.generation != pool.generation) return;
         ++pool.generation_size;
         pool.address = use.context->address();
+    }
+
+    // The pause grows with the time that the refusal took, because a proxy at its limit may leave a connection hanging.
+    static void pause_growth(state& pool, clock::duration time_lost) noexcept {
+        pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
+        pool.may_block_from = pool.refused_until + pause_in_blocking;  // A release would wait behind the block.
     }
 
     hiredis::owned_context open_unlocked(state& pool, bool is_addition, std::unique_lock<std::mutex>& lock) const {
