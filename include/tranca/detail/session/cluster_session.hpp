@@ -48,8 +48,9 @@ struct redirect {
 
 /// Parses a reply such as "MOVED 3999 127.0.0.1:6381", if that has kept a command or a whole transaction from running.
 [[nodiscard]] inline std::optional<redirect> redirect_in(const std::vector<reply>& replies) {
+    if (!replies.back().is_error()) return std::nullopt;  // The command, or EXEC, has run.
     const bool has_multi_failed = replies.size() > 1 && replies.front().is_error();
-    if (!replies.back().is_error() || has_multi_failed) return std::nullopt;
+    if (has_multi_failed) return std::nullopt;  // The commands after it may have run one by one.
     const auto is_error = [](const reply& each) { return each.is_error(); };
     const auto text = std::find_if(replies.begin(), replies.end(), is_error)->text();
     const bool is_ask = starts_with(text, "ASK ");
@@ -58,7 +59,8 @@ struct redirect {
 
     const auto address = text.substr(text.rfind(' ') + 1);
     const auto colon = address.rfind(':');
-    return redirect{{address.substr(0, colon), parse_integer<int>(address.substr(colon + 1)).value_or(0)}, is_ask};
+    const int port = parse_integer<int>(address.substr(colon + 1)).value_or(0);
+    return redirect{{address.substr(0, colon), port}, is_ask};
 }
 
 struct slot_map {
