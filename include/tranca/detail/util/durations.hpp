@@ -53,9 +53,12 @@ template <class Rep, class Period>
 /// Returns `start + wait`, saturating at time_point::max() and min() even if `wait` alone overflows the clock.
 [[nodiscard]] constexpr clock::time_point deadline_after(milliseconds wait, clock::time_point start) noexcept {
     constexpr auto max_wait = std::chrono::floor<milliseconds>((clock::duration::max)());
-    if (wait >= milliseconds::zero())
-        return wait > max_wait || start > (clock::time_point::max)() - wait ? (clock::time_point::max)() : start + wait;
-    return wait < -max_wait || start < (clock::time_point::min)() - wait ? (clock::time_point::min)() : start + wait;
+    constexpr auto latest = (clock::time_point::max)();
+    constexpr auto earliest = (clock::time_point::min)();
+    if (wait > max_wait) return latest;
+    if (wait < -max_wait) return earliest;
+    if (wait >= milliseconds::zero()) return start > latest - wait ? latest : start + wait;
+    return start < earliest - wait ? earliest : start + wait;
 }
 
 /// Returns the current time plus `wait`, saturating instead of overflowing.
