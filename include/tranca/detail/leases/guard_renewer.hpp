@@ -88,8 +88,7 @@ public:
         return write(&guard::transaction, commands);
     }
 
-    /// Commits between two renewals. The lease counts as ended meanwhile, because the server may already have released
-    /// it.
+    /// Commits between two renewals. Meanwhile the lease counts as ended, because the server may have released it.
     reply commit(const command_list& commands) {
         std::optional<turn> exclusive{std::in_place, *this};
         expire_guard_if_ended();

@@ -50,9 +50,8 @@ struct ballot {
     std::condition_variable changed;
 };
 
-/// The queue of one master, and a thread that sends all of it as one pipeline. So a release follows its claim, however
-/// far this master lags behind the majority, unless the claim times out. The caller must hold the mutex, except for the
-/// destructor.
+/// The queue of one master, and a thread that sends all of it as one pipeline. A release therefore follows its claim
+/// however far this master lags, unless the claim times out. All members but the destructor require the mutex.
 class master_link {
 public:
     master_link(session& redis, std::size_t index, std::mutex& mutex)

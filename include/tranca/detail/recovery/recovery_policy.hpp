@@ -27,8 +27,7 @@ public:
         pause,      ///< Repeat after a short pause.
     };
 
-    /// @param has_timed_out Whether the previous operation has timed out, so that another timeout is the server's
-    ///     fault.
+    /// @param has_timed_out Whether the previous operation timed out, which makes another timeout the server's fault.
     recovery_policy(operation kind, bool can_reconnect, bool has_timed_out) noexcept
         : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
 

@@ -117,8 +117,7 @@ template <class Connect>
     return context;
 }
 
-/// Returns the addresses of the host in the order of the resolver, except that `preferred` goes first if it is among
-/// them.
+/// Returns the host's addresses in the resolver's order, but with `preferred` first if it is among them.
 [[nodiscard]] inline std::vector<os::numeric_address> resolve(const connection_options& options,
                                                               const os::numeric_address& preferred) {
     const auto answer = os::look_up(options.host, options.port);

@@ -9,8 +9,7 @@ namespace detail::os {
 /// Enables exit detection. A class whose destructor uses may_be_destroyed_by_exit() calls this in its constructor.
 void watch_for_exit() noexcept;
 
-/// Enables it for the thread that loads a program that uses this variable, in case other threads create all the
-/// objects.
+/// Enables exit detection on the thread that loads the program, in case only other threads create a `User`.
 template <class User>
 inline const bool is_loading_thread_watched = (watch_for_exit(), true);
 

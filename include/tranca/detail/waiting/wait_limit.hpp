@@ -25,8 +25,7 @@ struct wait_limit {
     const std::function<milliseconds()> time_left;
     const std::function<bool()> is_stopped;
 
-    /// The longest time that a thread may block without looking. Even a deadline needs that, because its clock may
-    /// jump.
+    /// How long a thread may block between checks. Even a deadline needs them, because its clock may jump.
     const milliseconds check_interval;
 };
 
