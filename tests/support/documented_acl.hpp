@@ -1,4 +1,4 @@
-// Reads permissions from docs/acl.md, so that the tests verify what it recommends.
+// Reads permissions from docs/deployment.md, so that the tests verify what it recommends.
 #pragma once
 
 #include <string>
