@@ -13,7 +13,7 @@ endfunction()
 
 add_custom_target(tranca_examples)
 foreach(example first_lock borrowed_context market_under_one_lock market_under_several_locks calls_per_account stream_with_permit
-                locks_without_ttl readers_and_writer lock_on_a_quorum)
+                locks_without_ttl readers_and_writer leader_election lock_on_a_quorum)
   tranca_add_example(${example})
   add_dependencies(tranca_examples tranca_example_${example})
 endforeach()

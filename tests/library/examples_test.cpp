@@ -81,6 +81,28 @@ TEST_F(Examples, ReadBesideAReaderButWriteOnlyAfterIt) {
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -10 and bob has 10"));
 }
 
+TEST_F(Examples, ReplaceALeaderThatIsKilled) {
+    const auto stand = [&](const std::string& address) {
+        return process::start({TRANCA_EXAMPLES "/leader_election", server.url(), address});
+    };
+    const auto leads = [&](const std::string& address) {
+        return output_of("leader_election").at(0).starts_with(address + " leads in term");
+    };
+    auto first = stand("first");
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return leads("first"); }));
+    auto second = stand("second");
+    EXPECT_EQ(second.wait(4s), std::nullopt);  // Longer than the TTL.
+    EXPECT_TRUE(leads("first"));
+
+    first.sigkill();
+    EXPECT_EQ(second.wait(3s), std::nullopt);
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return leads("second"); }));
+
+    second.signal(SIGTERM);
+    EXPECT_EQ(second.wait(generous_timeout), exited(0));
+    EXPECT_THAT(output_of("leader_election"), ElementsAre("nobody leads"));
+}
+
 TEST_F(Examples, WorkOnAQuorumWithADeadMaster) {
     redis_server dead;
     dead.sigkill();
