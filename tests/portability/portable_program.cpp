@@ -71,6 +71,56 @@ void check_locks() {
     check(atomic_semaphore{redis, "7", 1});
     check(fenced_lock{redis, "8"});
     check(multi_lock{redis, {"9", "10"}});
+    check(fifo_lock{redis, "11"});
+    check(read_write_lock{redis, "12"}.write());
+}
+
+// Waits on another thread and connection, and returns once that waiter is blocked in Redis.
+std::future<tranca::guard> join_queue(const tranca::connection& redis) {
+    auto waiter = std::async(std::launch::async, [] {
+        return tranca::fifo_lock{patient_connection(), "thing", {long_ttl}}.try_acquire_for(generous_timeout);
+    });
+    REQUIRE(eventually(
+        [&] { return redis.command("INFO", "clients").text().find("blocked_clients:1") != std::string::npos; }));
+    return waiter;
+}
+
+void check_fifo() {
+    const auto redis = patient_connection();
+    const tranca::fifo_lock lock{redis, "thing", {long_ttl}};
+    auto held = lock.acquire();
+    const auto first_fence = held.fence().value();
+    auto waiter = join_queue(redis);
+    held.release();
+    REQUIRE(lock.try_acquire().empty());
+    const auto next = waiter.get();
+    REQUIRE(next && next.fence() > first_fence);
+}
+
+void check_readers() {
+    const auto redis = patient_connection();
+    const tranca::read_write_lock lock{redis, "thing", {long_ttl}};
+    auto first = lock.read().try_acquire();
+    auto second = lock.read().try_acquire();
+    REQUIRE(first && second && lock.write().try_acquire().empty());
+    auto writer = join_queue(redis);
+    REQUIRE(lock.read().try_acquire().empty());
+    first.release();
+    second.release();
+    const auto writing = writer.get();
+    REQUIRE(writing && lock.read().try_acquire().empty());
+}
+
+// A quorum of one master suffices to exercise its threads, which are the part that depends on the platform.
+void check_redlock() {
+    const tranca::quorum masters{std::vector{patient_connection()}};
+    const auto lock = tranca::redlock{masters, "thing", {long_ttl}}.fenced();
+    auto held = lock.try_acquire_for(generous_timeout);
+    REQUIRE(held && held.extend() && lock.try_acquire().empty());
+    const auto first_fence = held.fence().value();
+    REQUIRE(held.release() == tranca::release_result::released);
+    const auto next = lock.try_acquire_for(generous_timeout);
+    REQUIRE(next && next.fence() > first_fence);
 }
 
 // Two processes run this scenario until the lock has passed between them 20 times.
@@ -168,7 +218,8 @@ void check_refused() {
 scenario_table all_scenarios() {
     return {{"dns", check_locks},         {"locks", check_locks},     {"exclusion", check_exclusion},
             {"deadline", check_deadline}, {"timeout", check_timeout}, {"restart", check_restart},
-            {"renewal", check_renewal},   {"threads", check_threads}, {"refused", check_refused}};
+            {"renewal", check_renewal},   {"threads", check_threads}, {"refused", check_refused},
+            {"fifo", check_fifo},         {"readers", check_readers}, {"redlock", check_redlock}};
 }
 
 }  // namespace
