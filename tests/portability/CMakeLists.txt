@@ -1,3 +1,13 @@
+# An emulator is slow and has no virtual clock, so it runs only the library's tests that do not depend on real time.
+if(CMAKE_CROSSCOMPILING AND COMMAND tranca_add_tests)
+  set(sources commands error fmt key numbers queue_policy recovery_policy reply time url)
+  list(TRANSFORM sources PREPEND "${PROJECT_SOURCE_DIR}/tests/library/")
+  list(TRANSFORM sources APPEND _test.cpp)
+  tranca_add_tests(emulated_test ${sources})
+  target_link_libraries(emulated_test PRIVATE fmt::fmt)
+  return()
+endif()
+
 # This test has no platform requirements beyond those of the library, so `run` can also build it for other platforms.
 add_executable(portable_program portable_program.cpp)
 target_link_libraries(portable_program PRIVATE tranca::tranca $<$<PLATFORM_ID:Windows>:ws2_32>)
