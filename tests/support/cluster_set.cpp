@@ -258,13 +258,4 @@ std::int64_t cluster_set::calls(std::string_view command) {
     return all;
 }
 
-std::int64_t cluster_set::clients_named(std::string_view name) {
-    const auto wanted = " name=" + std::string{name} + " ";
-    std::int64_t count = 0;
-    for (auto& each : servers_)
-        for (const auto& line : each->checked_command({"CLIENT", "LIST"}).lines())
-            count += line.find(wanted) != std::string::npos ? 1 : 0;
-    return count;
-}
-
 }  // namespace tranca::testing

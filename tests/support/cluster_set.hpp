@@ -64,8 +64,6 @@ public:
     // These count the error replies that start with `word`, or the calls of `command`, on all nodes since clear().
     [[nodiscard]] std::int64_t error_count(std::string_view word);
     [[nodiscard]] std::int64_t calls(std::string_view command);
-    // Counts the connections with this client_name on all nodes.
-    [[nodiscard]] std::int64_t clients_named(std::string_view name);
 
 private:
     [[nodiscard]] std::string hosts(address (redis_server::*where)() const) const;

@@ -47,7 +47,6 @@
 #include "support/faults.hpp"
 #include "support/holders.hpp"
 #include "support/joining_thread.hpp"
-#include "support/monitor_reader.hpp"
 #include "support/process_usage.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/replica_pair.hpp"

@@ -52,14 +52,6 @@ std::int64_t keys_with_ttl(redis_server& server) {
 bool ping_fails_with(redis_server& server, const char* error) { return server.command({"PING"}).is_error(error); }
 bool answers_ping(redis_server& server) { return server.command({"PING"}) == "PONG"; }
 
-// The key names are long because a loading server serves its clients only once per kilobyte that it reads.
-void for_each_filler_key(redis_server& server, const char* command) {
-    server.checked_command({"EVAL",
-                            "for i = 1, 3000 do redis.call('" + std::string{command} + "', KEYS[1] .. i" +
-                                (std::string_view{command} == "SET" ? ", ''" : "") + ") end",
-                            "1", filler + std::string(250, '-')});
-}
-
 }  // namespace
 
 fault::~fault() {
@@ -82,21 +74,6 @@ fault frozen(redis_server& server) {
 fault unreachable(redis_server& server) {
     server.sigkill();
     return fault{[&server] { server.start_again(); }};
-}
-
-fault loading(redis_server& server) {
-    for_each_filler_key(server, "SET");
-    configure(server, "rdbcompression", "no");
-    server.checked_command({"SAVE"});
-    server.start_again({"--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024"},
-                       readiness::replies);
-    if (!ping_fails_with(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
-    return fault{[&server] {
-        configure(server, "key-load-delay", "0");
-        wait_or_throw(10s, "the server did not finish loading", [&] { return answers_ping(server); });
-        for_each_filler_key(server, "DEL");
-        std::filesystem::remove(server.directory() / "dump.rdb");  // The next restart must come up empty.
-    }};
 }
 
 fault busy_script(redis_server& server) {

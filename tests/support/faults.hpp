@@ -40,7 +40,6 @@ private:
 // Process faults.
 fault frozen(redis_server& server);       // Sends SIGSTOP, so connections succeed but get no replies.
 fault unreachable(redis_server& server);  // Kills the server. Ending the fault restarts it without its data.
-fault loading(redis_server& server);      // Restarts the server with its data. Commands fail with -LOADING.
 fault busy_script(redis_server& server);  // Runs an endless script. Commands fail with -BUSY.
 
 // Replication faults.

@@ -48,25 +48,12 @@ public:
     // Kills the master and promotes the replica.
     void fail_over() {
         master_.sigkill();
-        promote();
+        stop_replication();
+        proxy_.redirect(replica_.tcp());
         proxy_.reset_connections();
     }
 
-    // Swaps the roles. Existing connections stay with the old master, where writes now fail with -READONLY.
-    void switch_over() {
-        promote();
-        master_.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});
-    }
-
-    // Promotes the replica behind a partition. Existing connections stay with the old master, which accepts writes.
-    void isolate_master() { promote(); }
-
 private:
-    void promote() {
-        replica_.checked_command({"REPLICAOF", "NO", "ONE"});
-        proxy_.redirect(replica_.tcp());
-    }
-
     redis_server master_;
     redis_server replica_;
     tcp_proxy proxy_;

@@ -35,16 +35,6 @@ protected:
         set.wait_in_sync();
     }
 
-    /// Runs `query` on the current master. Returns -1 if that fails, as it can during another failover.
-    [[nodiscard]] std::int64_t query_master(const std::function<std::int64_t(raw_client&)>& query) {
-        try {
-            auto master = set.master().raw();
-            return query(master);
-        } catch (const std::runtime_error&) {
-            return -1;
-        }
-    }
-
     sentinel_set& set{shared_set()};
     // The timeouts are long enough for a busy machine, but no longer than a failover takes.
     const std::string url{set.url() + "?command_timeout=500ms&connect_timeout=500ms"};
