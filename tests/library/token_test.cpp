@@ -1,4 +1,6 @@
 // The formats of owner tokens and fencing tokens.
+#include <tranca/detail/leases/random_token.hpp>
+
 #include "library/library_fixture.hpp"
 #include "support/shared_memory.hpp"
 
