@@ -2,10 +2,10 @@
 
 // Validation of durations, and arithmetic on them that cannot overflow.
 
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include <tranca/detail/util/real_kind.hpp>
 #include <tranca/error.hpp>
 #include <tranca/time.hpp>
 
@@ -16,31 +16,23 @@ namespace detail {
 /// The longest TTL or timeout that is accepted, about 100 years.
 inline constexpr milliseconds longest_duration = std::chrono::hours{24 * 365 * 100};
 
-[[noreturn]] inline void reject_duration(milliseconds value, std::string_view option, const std::string& rule) {
-    throw error(errc::invalid_argument, std::string{option} + " (" + std::to_string(value.count()) + " ms) " + rule);
-}
+[[noreturn]] void reject_duration(milliseconds value, std::string_view option, const std::string& rule);
 
 /// Throws errc::invalid_argument, naming `option`, if the value is negative.
-inline void require_not_negative(milliseconds value, std::string_view option) {
-    if (value < milliseconds::zero()) reject_duration(value, option, "must not be negative");
-}
+void require_not_negative(milliseconds value, std::string_view option);
 
 /// Throws errc::invalid_argument, naming `option`, unless 0 < value <= longest_duration.
-inline void require_positive(milliseconds value, std::string_view option) {
-    if (value <= milliseconds::zero()) reject_duration(value, option, "must be longer than 0 ms");
-    if (value > longest_duration)
-        reject_duration(value, option,
-                        "must not be longer than " + std::to_string(longest_duration.count()) + " ms (100 years)");
-}
+void require_positive(milliseconds value, std::string_view option);
+
+/// Returns milliseconds::max() or min() for an infinity, and nothing for a finite number. Throws for NaN.
+[[nodiscard]] std::optional<milliseconds> saturate_infinity(long double count);
 
 /// Rounds any duration up to whole milliseconds, saturating at milliseconds::max() and min(). Throws for NaN.
 template <class Rep, class Period>
 [[nodiscard]] constexpr milliseconds ceil_milliseconds(std::chrono::duration<Rep, Period> value) {
     if constexpr (std::is_floating_point_v<Rep>) {
-        const auto kind = classify_real(static_cast<long double>(value.count()));
-        if (kind == real_kind::not_a_number) throw error(errc::invalid_argument, "a duration is not a number");
-        if (kind == real_kind::positive_infinity) return (milliseconds::max)();
-        if (kind == real_kind::negative_infinity) return (milliseconds::min)();
+        const auto saturated = saturate_infinity(static_cast<long double>(value.count()));
+        if (saturated) return *saturated;
     }
     // The range is checked in floating point, so that neither the comparison nor the cast below can overflow.
     using wide = std::chrono::duration<long double, std::milli>;
@@ -76,3 +68,7 @@ template <class Clock, class Duration>
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/util/durations.ipp>
+#endif
