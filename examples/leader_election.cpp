@@ -73,7 +73,8 @@ int main(int argc, char** argv) try {
     auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
     options.command_timeout = 500ms;  // Leaves a renewal time for a retry.
     const tranca::connection redis{options};
-    const tranca::fenced_lock leadership{redis, lock_name, {3s}};  // A crashed leader is replaced after this TTL.
+    // A crashed leader is replaced after the TTL. With Sentinel or Cluster, make it three times as long as a failover.
+    const tranca::fenced_lock leadership{redis, lock_name, {3s}};
     if (argc > 2) {
         stand_for_election(leadership, argv[2]);
     } else {
