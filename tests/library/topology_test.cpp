@@ -418,6 +418,13 @@ TEST_F(FakeCluster, BelievesItsSeedUnlessThatIsCutOff) {
     EXPECT_EQ(reached(), "member");
 }
 
+TEST_F(FakeCluster, KeepsItsMapIfOnlyNodesThatAreCutOffAnswer) {
+    EXPECT_EQ(reached(), "owner");
+    for (auto* const each : {&seed, &owner, &other})
+        announce(*each, slots_at(other.where().port), "+cluster_state:fail");
+    EXPECT_EQ(reached(), "owner");
+}
+
 TEST_F(FakeCluster, KeepsItsMapIfTheNewOneIsMalformed) {
     EXPECT_EQ(reached(), "owner");
     for (const auto& odd : {"+OK\r\n"s, "*0\r\n"s, "*1\r\n*3\r\n:0\r\n:1\r\n*0\r\n"s, slots_at(0), slots_at(70'000)}) {
