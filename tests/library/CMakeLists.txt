@@ -1,6 +1,7 @@
 # The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
 tranca_add_tests(library_test *_test.cpp BY_FILE)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
+set_tests_properties(library.contract.recovery_test PROPERTIES COST 1000) # The longest test starts first.
 
 # The library is also tested on machines without fmt, which only tranca/fmt.hpp needs.
 if(NOT TARGET fmt::fmt)

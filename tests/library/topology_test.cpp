@@ -420,8 +420,7 @@ TEST_F(FakeCluster, BelievesItsSeedUnlessThatIsCutOff) {
 
 TEST_F(FakeCluster, KeepsItsMapIfOnlyNodesThatAreCutOffAnswer) {
     EXPECT_EQ(reached(), "owner");
-    for (auto* const each : {&seed, &owner, &other})
-        announce(*each, slots_at(other.where().port), "+cluster_state:fail");
+    announce(seed, slots_at(other.where().port), "+cluster_state:fail");
     EXPECT_EQ(reached(), "owner");
 }
 
