@@ -257,7 +257,7 @@ TEST_F(Connection, DoesNotRaiseSigpipe) {
 // The server closes the connection after the first megabyte, and so between two writes.
 TEST_F(Connection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
     redis_server strict;
-    strict.checked_command({"CONFIG", "SET", "client-query-buffer-limit", "1048576"});
+    strict.checked_command({"CONFIG", "SET", "proto-max-bulk-len", "1048576"});  // It hangs up after the header.
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
         connection direct{options_for(strict.unix_socket())};
