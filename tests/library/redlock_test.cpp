@@ -243,6 +243,17 @@ TEST_F(Redlock, RepeatsAFailedReleaseBeforeItsNextRequest) {
     EXPECT_TRUE(keys_become("00000"));
 }
 
+TEST_F(Redlock, SendsNoWonClaimToAMasterThatHasJustFailed) {
+    silence(last(1));
+    const auto unanswered = redlock{masters, "other"}.acquire();
+    std::this_thread::sleep_for(200ms);
+    const auto held = lock.acquire();
+    disconnect(last(1));
+    heal(nodes);
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(keys(), "11110");
+}
+
 TEST_F(Redlock, IsReleasedAlthoughOneOfItsThreeMastersHasDied) {
     occupy(last(2));
     auto held = lock.acquire();

@@ -105,7 +105,16 @@ private:
             if (has_answered) continue;
             if (is_closing_) return;
             has_work_.wait_for(lock, rest_after_failure, [this] { return is_closing_; });
+            drop_won_claims();
         }
+    }
+
+    // A master that has just failed will probably fail again, and might then run the claim after its release.
+    void drop_won_claims() noexcept {
+        const auto is_won = [](auto& each) {
+            return each->request.kind == request_kind::claim && each->result.is_won();
+        };
+        queue_.erase(std::remove_if(queue_.begin(), queue_.end(), is_won), queue_.end());
     }
 
     // If its caller repeats a release too, that one must find the key, or the outcome would stay unknown.
