@@ -7,6 +7,10 @@ target_compile_features(tranca_header_only INTERFACE cxx_std_17)
 target_link_libraries(tranca_header_only INTERFACE Hiredis::hiredis Threads::Threads ${TRANCA_SYSTEM_LIBRARIES})
 target_link_libraries(tranca_header_only INTERFACE ${CMAKE_DL_LIBS}) # Before glibc 2.34, dladdr() is in libdl.
 tranca_include_directory(tranca_header_only)
+# If the parent project has its own fmt, tranca/fmt.hpp must find that one rather than the system's.
+if(TARGET fmt::fmt)
+  target_link_libraries(tranca_header_only INTERFACE $<BUILD_INTERFACE:fmt::fmt>)
+endif()
 if(TRANCA_HAS_TLS)
   target_link_libraries(tranca_header_only INTERFACE Hiredis::ssl OpenSSL::SSL OpenSSL::Crypto)
   target_compile_definitions(tranca_header_only INTERFACE TRANCA_WITH_TLS=1)
