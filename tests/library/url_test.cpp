@@ -189,6 +189,7 @@ TEST(Url, NeverShowsThePassword) {
                                   "redis-sentinel://s1/m?sentinel_password=Geheim&x=Geheim",
                                   "redis-sentinel://s1/m?sentinel_password=a&Geheim=x",
                                   "redis-sentinel://s1/m?sentinel_password=&Geheim=x",
+                                  "redis://host?sentinel_password=a&Geheim=x",
                                   "redis-cluster://me:Geheim/m@n1",
                                   "redis-cluster://:Geheim@",
                                   "redis-cluster://n1/Geheim",

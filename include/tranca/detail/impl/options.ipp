@@ -38,7 +38,7 @@ TRANCA_INLINE connection_options connection_options::parse(std::string_view url)
         else if (name == "check_every") options.check_every = detail::duration_with_unit(value, name);
         else if (name == "sentinel_user") options.sentinel_user = value;
         else if (name == "sentinel_password") options.sentinel_password = value;
-        else if (!options.sentinels.empty())
+        else if (url.find("sentinel_password") != std::string_view::npos)
             detail::reject_url("an option is unknown, or an & in sentinel_password is not written %26");
         else detail::reject_url("the option \"" + detail::printable(name, 30) + "\" is unknown");
     }
