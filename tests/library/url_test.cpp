@@ -8,21 +8,24 @@ namespace {
 
 /// Formats the addresses of a URL, and those of its other parts that are set.
 [[nodiscard]] std::string parts_of(const std::string& url) {
-    const auto parts = split_url(url);
-    std::string text = parts.scheme.uses_tls ? "tls" : "plain";
-    for (const auto& each : parts.hosts)
+    const auto options = connection_options::parse(url);
+    auto hosts = options.cluster.empty() ? options.sentinels : options.cluster;
+    if (hosts.empty() && options.unix_socket.empty()) hosts.push_back({options.host, options.port});
+
+    std::string text = options.tls ? "tls" : "plain";
+    for (const auto& each : hosts)
         text += " " + each.host + " " + std::to_string(each.port);
     const auto add = [&](const std::string& name, const std::string& value) {
         if (!value.empty()) text += " " + name + "=" + value;
     };
-    add("path", parts.socket_path);
-    add("master", parts.master_name);
-    add("user", parts.user);
-    add("password", parts.password);
-    if (parts.database != 0) add("database", std::to_string(parts.database));
-    add("ca_file", parts.tls.ca_file);
-    for (const auto& [name, value] : parts.options)
-        add(name, value);
+    add("path", options.unix_socket);
+    add("master", options.master_name);
+    add("user", options.user);
+    add("password", options.password);
+    if (options.database != 0) add("database", std::to_string(options.database));
+    if (options.tls) add("ca_file", options.tls->ca_file);
+    add("sentinel_user", options.sentinel_user);
+    add("sentinel_password", options.sentinel_password);
     return text;
 }
 
@@ -40,7 +43,7 @@ void expect_parts(url_target target, const std::vector<url_example>& examples) {
 
 void expect_malformed(const std::string& reason, std::initializer_list<const char*> urls) {
     for (const char* const url : urls)
-        EXPECT_TRUE(fails_with(errc::invalid_url, reason, [&] { return split_url(url); })) << url;
+        EXPECT_TRUE(fails_with(errc::invalid_url, reason, [&] { return connection_options::parse(url); })) << url;
 }
 
 void expect_unusable(const std::string& url, const std::string& reason) {
@@ -58,14 +61,14 @@ TEST(Url, NamesAServer) {
         {"redis://cache.example.com:6380/15", "plain cache.example.com 6380 database=15"},
         {"redis://h:65535/", "plain h 65535"},
         {"redis://h?", "plain h 6379"},
-        {"redis://h/?&db=7", "plain h 6379 db=7"},
+        {"redis://h/?&db=7", "plain h 6379 database=7"},
         {"redis://u:p@[2001:db8::7]", "plain 2001:db8::7 6379 user=u password=p"},
         {"rediss://[::ffff:10.0.0.1]?ca_file=/a%20b", "tls ::ffff:10.0.0.1 6379 ca_file=/a b"},
         {"redis://[fe80::1%25eth0]:7000", "plain fe80::1%eth0 7000"},  // RFC 6874
         {"redis://@h", "plain h 6379"},
         {"redis://:@h", "plain h 6379"},
         // A plus sign is literal, because it stands for a space only in HTML forms.
-        {"redis://u+v:a+b@h?x=c+d", "plain h 6379 user=u+v password=a+b x=c+d"},
+        {"rediss://u+v:a+b@h?ca_file=c+d", "tls h 6379 user=u+v password=a+b ca_file=c+d"},
         // Unambiguous characters do not need percent-encoding.
         {"redis://:a:b@c@h", "plain h 6379 password=a:b@c"},
         {"redis://:!$&'()*,;=~-._\xc3\xa9@h", "plain h 6379 password=!$&'()*,;=~-._\xc3\xa9"},
@@ -76,7 +79,7 @@ TEST(Url, NamesAServer) {
 TEST(Url, NamesAUnixSocket) {
     const std::vector<url_example> all{
         {"unix:///run/redis/redis.sock", "plain path=/run/redis/redis.sock"},
-        {"unix://u:p%40@/a%20b/c%3Fd.sock?db=2", "plain path=/a b/c?d.sock user=u password=p@ db=2"},
+        {"unix://u:p%40@/a%20b/c%3Fd.sock?db=2", "plain path=/a b/c?d.sock user=u password=p@ database=2"},
     };
     expect_parts(url_target::unix_socket, all);
 }
@@ -108,8 +111,8 @@ TEST(Url, DecodesPercentSignsOnce) {
                                        {"a%25b", "a%b"},       {"a%2525b", "a%25b"}, {"a%20b", "a b"},
                                        {"%C3%A9", "\xc3\xa9"}, {"%00", "\0"s},       {"a%0D%0Ab", "a\r\nb"}};
     for (const auto& [encoded, decoded] : all) {
-        EXPECT_EQ(split_url("redis://:" + encoded + "@h:1/3").password, decoded) << encoded;
-        EXPECT_EQ(split_url("redis://" + encoded + ":x@h").user, decoded) << encoded;
+        EXPECT_EQ(connection_options::parse("redis://:" + encoded + "@h:1/3").password, decoded) << encoded;
+        EXPECT_EQ(connection_options::parse("redis://" + encoded + ":x@h").user, decoded) << encoded;
     }
 }
 
@@ -142,6 +145,7 @@ TEST(Url, ExplainsWhatIsMalformed) {
     expect_malformed("IPv6", {"redis://::1", "redis://fe80::1:6379", "redis-cluster://::1"});
     expect_malformed("port", {"redis-sentinel://s1:0/m", "redis-cluster://n1:99999"});
     expect_malformed("database", {"redis-sentinel://s1/m/x", "redis-sentinel://s1/m/1/2", "redis-cluster://n1/x"});
+    expect_malformed("max_connections", {"redis://h?max_connections=many"});
     expect_malformed("no value", {"redis://h?db", "redis://h?db=1&x"});
     expect_malformed("hexadecimal", {"redis://h%zz", "redis://h?db=%1", "redis-sentinel://s1/%zz"});
     expect_malformed("yes or no", {"rediss://h?verify=maybe", "rediss://h?verify="});

@@ -20,9 +20,11 @@ std::string percent_encoded(std::string_view text) {
 
 void check_parsing(std::string_view url) {
     try {
-        for (const auto& server : detail::split_url(url).hosts)
-            require(!server.host.empty() && server.port != 0, "a server has no address");
         const auto options = connection_options::parse(url);
+        auto servers = options.cluster.empty() ? options.sentinels : options.cluster;
+        servers.push_back({options.host, options.port});
+        for (const auto& server : servers)
+            require(!server.host.empty() && server.port != 0, "a server has no address");
         require(options.database >= 0, "the database is negative");
         for (const std::string scheme : {"rediss", "valkeys"})
             for (const auto* const form : {"://", "-sentinel://", "-cluster://"})

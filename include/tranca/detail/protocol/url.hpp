@@ -1,19 +1,15 @@
 #pragma once
 
-// The syntax of Redis URLs, which connection_options::parse() documents. That also interprets the query parameters
-// other than those of TLS.
+// The syntax of Redis URLs. connection_options::parse() documents them, and interprets their parts.
 
 #include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/parsing.hpp>
 #include <tranca/detail/util/strings.hpp>
-#include <tranca/tls_options.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -44,22 +40,13 @@ inline constexpr std::array<url_scheme, 14> url_schemes{{
     {"valkeys-cluster", url_target::cluster, true},
 }};
 
-struct url_address {
-    std::string host;
-    std::uint16_t port;
-};
-
-/// The percent-decoded parts of a URL.
+/// The parts of `scheme://userinfo@hosts/path?query`, which are still percent-encoded.
 struct url_parts {
     url_scheme scheme{};
-    std::string user;
-    std::string password;
-    std::vector<url_address> hosts;  // Empty only for a Unix socket.
-    std::string socket_path;
-    std::string master_name;
-    int database = 0;
-    tls_options tls;
-    std::vector<std::pair<std::string, std::string>> options;
+    std::string_view userinfo;
+    std::string_view hosts;
+    std::string_view path;  ///< Begins with its slash, unless it is empty.
+    std::string_view query;
 };
 
 // The message never quotes the URL, because any part of it may belong to a password that was not percent-encoded.
@@ -93,30 +80,10 @@ struct url_parts {
     return unit == "s" ? milliseconds{std::chrono::seconds{*number}} : milliseconds{*number};
 }
 
-[[nodiscard]] inline int database_number(std::string_view text) {
+[[nodiscard]] inline int non_negative_integer(std::string_view text, const std::string& part) {
     const auto number = parse_integer<int>(text);
-    if (!number || *number < 0) reject_url("the database must be a non-negative integer");
+    if (!number || *number < 0) reject_url(part + " must be a non-negative integer");
     return *number;
-}
-
-[[nodiscard]] inline url_address address_in(std::string_view text, std::uint16_t default_port) {
-    url_address server{{}, default_port};
-    if (starts_with(text, "[")) {
-        text.remove_prefix(1);
-        server.host = percent_decode(take_until(text, "]"), "host");
-        if (text.empty()) reject_url("the [ of an IPv6 address is not closed");
-        text.remove_prefix(1);
-        if (!text.empty() && !starts_with(text, ":")) reject_url("something other than a port follows the ]");
-    } else {
-        server.host = percent_decode(take_until(text, ":"), "host");
-        if (text.find(':', 1) != std::string_view::npos) reject_url("an IPv6 address must be enclosed in [ ]");
-    }
-    if (server.host.empty()) reject_url("the host is missing");
-    if (text.empty()) return server;
-    const auto port = parse_integer<std::uint16_t>(text.substr(1));
-    if (!port || *port == 0) reject_url("the port is not a number from 1 to 65535");
-    server.port = *port;
-    return server;
 }
 
 // Anything more than "host:port" needs a scheme, so that a mistyped "rediss:" never sends a password without TLS.
@@ -139,65 +106,6 @@ struct url_parts {
         "redis-cluster://, unix:// or tcp://");
 }
 
-inline void parse_userinfo(url_parts& parts, std::string_view userinfo) {
-    const bool has_host_list =
-        parts.scheme.target == url_target::sentinels || parts.scheme.target == url_target::cluster;
-    if (has_host_list && userinfo.find('@') != std::string_view::npos)
-        reject_url("more than one @: give the credentials once, before the first host, and encode @ as %40");
-    parts.user = percent_decode(take_item(userinfo, ":"), "user");
-    parts.password = percent_decode(userinfo, "password");
-}
-
-inline void parse_hosts(url_parts& parts, std::string_view hosts) {
-    if (parts.scheme.target == url_target::unix_socket) {
-        if (!hosts.empty()) reject_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
-        return;
-    }
-    const std::uint16_t default_port = parts.scheme.target == url_target::sentinels ? 26379 : 6379;
-    for (auto commas = std::count(hosts.begin(), hosts.end(), ','); commas >= 0; --commas)
-        parts.hosts.push_back(address_in(take_item(hosts, ","), default_port));
-    if (parts.scheme.target == url_target::server && parts.hosts.size() > 1)
-        reject_url("several hosts need redis-sentinel:// or redis-cluster://");
-}
-
-inline void parse_path(url_parts& parts, std::string_view path) {
-    if (parts.scheme.target == url_target::unix_socket) {
-        parts.socket_path = percent_decode(path, "path");
-        return;
-    }
-    if (parts.scheme.target == url_target::sentinels && !path.empty()) {
-        path.remove_prefix(1);
-        parts.master_name = percent_decode(take_until(path, "/"), "name of the master");
-    }
-    if (path.size() > 1) parts.database = database_number(path.substr(1));
-}
-
-/// Returns false if the option is not about TLS.
-[[nodiscard]] inline bool parse_tls_option(url_parts& parts, std::string_view name, const std::string& value) {
-    if (name == "ca_file") parts.tls.ca_file = value;
-    else if (name == "ca_directory") parts.tls.ca_directory = value;
-    else if (name == "certificate") parts.tls.certificate = value;
-    else if (name == "private_key") parts.tls.private_key = value;
-    else if (name == "server_name") parts.tls.server_name = value;
-    else if (name == "verify") parts.tls.verify = value != "no";
-    else return false;
-    if (!parts.scheme.uses_tls) reject_url("the option " + std::string{name} + " needs rediss://");
-    if (name == "verify" && value != "yes" && value != "no") reject_url("verify must be yes or no");
-    return true;
-}
-
-inline void parse_query(url_parts& parts, std::string_view query) {
-    while (!query.empty()) {
-        auto item = take_item(query, "&");
-        if (item.empty()) continue;
-        if (item.find('=') == std::string_view::npos) reject_url("an option has no value (name=value)");
-        const auto name = take_item(item, "=");
-        const auto value = percent_decode(item, "options");
-        const bool is_tls_option = parse_tls_option(parts, name, value);
-        if (!is_tls_option) parts.options.emplace_back(name, value);
-    }
-}
-
 /// Throws errc::invalid_url if the URL is malformed.
 [[nodiscard]] inline url_parts split_url(std::string_view url) {
     url_parts parts;
@@ -206,14 +114,15 @@ inline void parse_query(url_parts& parts, std::string_view query) {
     if (url.find('@') != std::string_view::npos)
         reject_url(
             "an @ follows a /, ? or #: those must be written %2F, %3F and %23 in a user or password, and @ as %40");
+    if (url.find('#') != std::string_view::npos) reject_url("it has a #, which must be written %23");
+
     if (const auto at = authority.rfind('@'); at != std::string_view::npos) {
-        parse_userinfo(parts, authority.substr(0, at));
+        parts.userinfo = authority.substr(0, at);
         authority.remove_prefix(at + 1);
     }
-    if (url.find('#') != std::string_view::npos) reject_url("it has a #, which must be written %23");
-    parse_hosts(parts, authority);
-    parse_path(parts, take_item(url, "?"));
-    parse_query(parts, url);
+    parts.hosts = authority;
+    parts.path = take_item(url, "?");
+    parts.query = url;
     return parts;
 }
 
