@@ -99,6 +99,7 @@ public:
 namespace detail {
 
 [[nodiscard]] error with_effect(const error& failure, effect outcome);
+[[nodiscard]] error with_text(const error& failure, const std::string& text);
 
 }  // namespace detail
 }  // namespace TRANCA_ABI

@@ -36,17 +36,15 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     std::string names;
     for (const auto& each : commands)
         names.append(names.empty() ? "" : ", ").append(each.front());
-    return {cause.reason(), without_values(cause, commands) + " (running " + printable(names) + ")",
-            cause.in_doubt() ? effect::in_doubt : effect::none};
+    return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ")");
 }
 
 /// Names only the command that has failed.
-[[nodiscard]] inline error with_name_of_failed(const std::vector<command_words>& commands, std::size_t index,
-                                               const error& cause) {
-    if (index >= commands.size()) return with_names_of(commands, cause);  // EXEC has returned too many replies.
-    const auto name = printable(commands[index].front()) + " at index " + std::to_string(index);
-    return {cause.reason(), without_values(cause, commands) + " (running " + name + ")",
-            cause.in_doubt() ? effect::in_doubt : effect::none};
+[[nodiscard]] inline error with_name_of_failed(const std::vector<command_words>& commands,
+                                               const failed_command& cause) {
+    if (cause.index >= commands.size()) return with_names_of(commands, cause);  // EXEC has returned too many replies.
+    const auto name = printable(commands[cause.index].front()) + " at index " + std::to_string(cause.index);
+    return with_text(cause, without_values(cause, commands) + " (running " + name + ")");
 }
 
 [[nodiscard]] inline std::shared_ptr<session> make_session(const connection_options& options) {
@@ -82,20 +80,11 @@ TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) con
 
 TRANCA_INLINE reply connection::transaction(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
-    std::optional<std::size_t> failed_index;  // The recovery layer throws a plain error, without the index.
-    const auto send = [&] {
-        failed_index.reset();
-        try {
-            return state_->redis->transaction(words);
-        } catch (const detail::failed_command& failure) {
-            failed_index = failure.index;
-            throw;
-        }
-    };
     try {
-        return run(send);
+        return run([&] { return state_->redis->transaction(words); });
+    } catch (const detail::failed_command& failure) {
+        throw detail::with_name_of_failed(words, failure);
     } catch (const error& failure) {
-        if (failed_index) throw detail::with_name_of_failed(words, *failed_index, failure);
         throw detail::with_names_of(words, failure);
     }
 }

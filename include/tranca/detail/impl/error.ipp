@@ -32,5 +32,9 @@ TRANCA_INLINE error detail::with_effect(const error& failure, effect outcome) {
     return {failure.reason(), failure.text(), outcome};
 }
 
+TRANCA_INLINE error detail::with_text(const error& failure, const std::string& text) {
+    return {failure.reason(), text, failure.in_doubt() ? effect::in_doubt : effect::none};
+}
+
 }  // namespace TRANCA_ABI
 }  // namespace tranca

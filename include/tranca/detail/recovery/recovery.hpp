@@ -35,7 +35,10 @@ public:
                 return result;
             } catch (const error& failure) {
                 const bool may_retry = on_failure(failure);
-                if (!may_retry) throw with_effect(failure, outcome());
+                if (may_retry) continue;
+                const bool was_earlier_request_lost = outcome() == effect::in_doubt && !failure.in_doubt();
+                if (was_earlier_request_lost) throw with_effect(failure, effect::in_doubt);
+                throw;
             }
         }
     }

@@ -198,8 +198,7 @@ private:
         } catch (const error& failure) {
             const bool is_rejected = failure.reason() == errc::connection_lost || failure.reason() == errc::protocol;
             if (!may_need_tls_ || !is_rejected) throw;
-            throw error(failure.reason(), failure.text() + " (if the port expects TLS, " + tls_remedy + ")",
-                        failure.in_doubt() ? effect::in_doubt : effect::none);
+            throw with_text(failure, failure.text() + " (if the port expects TLS, " + tls_remedy + ")");
         }
     }
 
