@@ -69,19 +69,19 @@ private:
 
     // Releasing the helper lock may use up the permit's lease, so the attempt gets a second chance.
     guard attempt(detail::lock_wait* wait) const override {
-        const bool is_only_attempt = wait == nullptr;
-        guard permit = poll_for_lock(is_only_attempt);
+        // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
+        const auto timeout = wait == nullptr ? lock_wait_ : milliseconds::zero();
+        guard permit = poll_for_lock(timeout);
         if (is_expired(permit)) {
             permit.release();
-            permit = poll_for_lock(is_only_attempt);
+            permit = poll_for_lock(timeout);
         }
         require_unexpired(permit);
         return permit;
     }
 
-    // A wait polls anyway, but try_acquire() should not report a full semaphore just because the lock is busy.
-    guard poll_for_lock(bool is_only_attempt) const {
-        const auto deadline = detail::deadline_after(is_only_attempt ? lock_wait_ : milliseconds::zero());
+    guard poll_for_lock(milliseconds timeout) const {
+        const auto deadline = detail::deadline_after(timeout);
         detail::backoff polling{milliseconds{2}, milliseconds{8}};  // The lock is held for only three round trips.
         for (;;) {
             auto outcome = attempt_under_lock();

@@ -27,6 +27,9 @@ protected:
     guard attempt(lock_wait* wait) const override;
 
 private:
+    guard claim_with_retries(lock_wait* wait, recovery& retries) const;
+    guard claim_once(lock_wait* wait) const;
+
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(claim_requests& redis, const std::string& owner) const = 0;
 

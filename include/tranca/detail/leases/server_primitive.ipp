@@ -8,46 +8,50 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-// The algorithm is repeated for two independent reasons: after a failure, as often as `retries` allows, and once after
-// an answer that was already out of date when it arrived.
 TRANCA_INLINE guard server_primitive::attempt(lock_wait* wait) const {
     store().check_permissions();
-    const auto kind = store().has_ttl() ? operation::repeatable : operation::claim_without_ttl;
-    auto retries = store().begin(kind);
-    bool has_second_chance = true;
-    for (;;) {
-        // Each run has its own owner token, so that a delayed cleanup cannot release a later grant. The lease
-        // counts from before the request, so that it ends before the TTL.
-        const auto owner = store().new_owner_token();
-        const auto lease_end = store().new_lease_end();
-        const auto earlier_releases = store().unconfirmed().finished_count();
+    auto retries = store().begin(store().has_ttl() ? operation::repeatable : operation::claim_without_ttl);
+    const auto earlier_releases = store().unconfirmed().finished_count();
+    guard held = claim_with_retries(wait, retries);
 
-        claim_requests requests{store(), owner, wait != nullptr ? wait->place() : nullptr};
-        guard held;
-        try {
-            bool is_granted = try_claim(requests, owner);
-            if (!is_granted && store().redis.may_resend()) is_granted = confirm_claim(requests, owner);
-            if (is_granted) held = make_guard(owner, lease_end, requests.fence, std::move(requests.replies));
-        } catch (const error& failure) {
-            const bool may_be_granted = failure.in_doubt() || requests.has_begun();
-            if (may_be_granted) store().release_later(owner);
-            const error cause = may_be_granted ? with_effect(failure, effect::in_doubt) : failure;
-            const bool may_retry = retries.on_failure(cause);
-            if (may_retry) continue;
+    // The answer may already be outdated. The connection's unconfirmed releases follow the claim and may have freed the
+    // lock, or connecting may have used up the lease.
+    const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
+    if (may_be_free_now || is_expired(held)) {
+        held = {};  // Releases an expired lock, which the next claim would find busy.
+        held = claim_with_retries(wait, retries);
+    }
+    require_unexpired(held);
+    return held;
+}
 
-            // After a timeout, the claim may still arrive later than its cleanup.
-            const bool is_cleaned_up = store().unconfirmed().empty() && failure.reason() != errc::timeout;
-            throw with_effect(failure, is_cleaned_up ? effect::none : retries.outcome());
-        }
-        retries.on_success();  // Repeats the unconfirmed releases.
+TRANCA_INLINE guard server_primitive::claim_with_retries(lock_wait* wait, recovery& retries) const {
+    try {
+        return retries.run([&] { return claim_once(wait); });
+    } catch (const error& failure) {
+        // After a timeout, the claim may still arrive later than its cleanup.
+        const bool is_cleaned_up = store().unconfirmed().empty() && failure.reason() != errc::timeout;
+        if (is_cleaned_up) throw with_effect(failure, effect::none);
+        throw;
+    }
+}
 
-        // One of those releases may have freed the lock, or connecting may have used up the lease.
-        const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
-        const bool needs_second_chance = has_second_chance && (may_be_free_now || is_expired(held));
-        has_second_chance = false;
-        if (needs_second_chance) continue;  // The destructor of `held` releases an expired lock.
-        require_unexpired(held);
-        return held;
+// Each claim has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts from
+// before the request, so that it ends before the TTL.
+TRANCA_INLINE guard server_primitive::claim_once(lock_wait* wait) const {
+    const auto owner = store().new_owner_token();
+    const auto lease_end = store().new_lease_end();
+    claim_requests requests{store(), owner, wait != nullptr ? wait->place() : nullptr};
+    try {
+        bool is_granted = try_claim(requests, owner);
+        if (!is_granted && store().redis.may_resend()) is_granted = confirm_claim(requests, owner);
+        if (is_granted) return make_guard(owner, lease_end, requests.fence, std::move(requests.replies));
+        return {};
+    } catch (const error& failure) {
+        const bool may_be_granted = failure.in_doubt() || requests.has_begun();
+        if (!may_be_granted) throw;
+        store().release_later(owner);
+        throw with_effect(failure, effect::in_doubt);
     }
 }
 

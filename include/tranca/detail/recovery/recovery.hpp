@@ -43,15 +43,12 @@ public:
         }
     }
 
-    void on_success();
-
-    /// Returns true after preparing a retry, or false if the operation has to give up.
-    [[nodiscard]] bool on_failure(const error& failure);
-
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return policy_.outcome(); }
 
 private:
+    void on_success();
+    [[nodiscard]] bool on_failure(const error& failure);
     void repeat_releases();
 
     bool send(const arguments& release);

@@ -16,6 +16,7 @@ TRANCA_INLINE void recovery::on_success() {
     repeat_releases();
 }
 
+// Returns true after preparing a retry, or false if the operation has to give up.
 TRANCA_INLINE bool recovery::on_failure(const error& failure) {
     const auto next = policy_.on_failure(failure, clock::now() - start_);
     if (next == recovery_policy::step::reconnect) redis_.discard_stale_connections();
