@@ -215,7 +215,7 @@ private:
     }
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);
-    reply send_transaction(const detail::holder_store::prepared_transaction& send);
+    std::optional<detail::commit_outcome> send_transaction(const detail::prepared_transaction& send);
     release_result postpone_release(bool is_in_time, std::string_view reason) noexcept;
 
     void report_loss(std::string_view reason) noexcept {

@@ -15,15 +15,15 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
 
         if (releases) store_->waiters().on_release_sent(store_->keys);
         const auto result = send_transaction(prepared);
-        detail::require_all_succeeded(result[0], commands);
-        const bool has_released = result[1].succeeded();
-        if (has_released) {
+        if (!result) detail::throw_lock_not_held(store_->description());
+        detail::require_all_succeeded(result->replies, commands);
+        if (result->has_released) {
             lease_.state = lease_state::released;
             store_->waiters().on_release_answered(store_->keys);
             lease_.events.on_release(*store_, release_result::released);
         }
         if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
-        return result[0];
+        return result->replies;
     } catch (const lease_lost& loss) {
         report_loss(loss.text());
         throw;
@@ -34,19 +34,16 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
 }
 
 // The guard stays false unless the outcome is known, because a late script could overwrite the holder's next write.
-TRANCA_INLINE reply guard::send_transaction(const detail::holder_store::prepared_transaction& send) {
+TRANCA_INLINE std::optional<detail::commit_outcome> guard::send_transaction(const detail::prepared_transaction& send) {
     const auto lease_end = std::exchange(lease_.end, detail::os::time_with_suspensions());
     try {
         auto result = send();
-        if (!result.is_nil()) {
-            lease_.end = lease_end;
-            return result;
-        }
+        if (result) lease_.end = lease_end;
+        return result;
     } catch (const error& failure) {
         if (!failure.in_doubt()) lease_.end = lease_end;
         throw;
     }
-    detail::throw_lock_not_held(store_->description());
 }
 
 TRANCA_INLINE release_result guard::release() noexcept {

@@ -43,14 +43,19 @@ struct release_outcome {
     bool may_have_run_before;  ///< If so, an earlier request may be the reason why the lock is gone.
 };
 
+/// The answer to guard::transaction() or guard::commit().
+struct commit_outcome {
+    reply replies;  ///< One for each command, up to the first that has failed.
+    bool has_released;
+};
+
+/// Sends a transaction, and returns nothing if the lock is not held.
+using prepared_transaction = std::function<std::optional<commit_outcome>()>;
+
 /// The keys in which a primitive records its holders, and through which a guard extends, releases and commits. Times
 /// are those of os::time_with_suspensions().
 class holder_store {
 public:
-    /// Sends a transaction. Returns the replies to its commands and whether the lock was released, or nil if the lock
-    /// is not held.
-    using prepared_transaction = std::function<reply()>;
-
     virtual ~holder_store() = default;
     holder_store(const holder_store&) = delete;
 

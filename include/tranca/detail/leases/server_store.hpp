@@ -67,7 +67,7 @@ private:
     std::chrono::nanoseconds run_extension(const std::string& owner,
                                            std::optional<std::chrono::nanoseconds> old_end) const final;
     release_outcome run_release(const std::string& owner) const final;
-    reply run_transaction(const scripted_transaction& request) const;
+    std::optional<commit_outcome> run_transaction(const scripted_transaction& request) const;
     ownership run_script(const arguments& eval) const;
 
     recovery_state& failures_;

@@ -71,8 +71,9 @@ TRANCA_INLINE ownership server_store::run_script(const arguments& eval) const {
     }
 }
 
-TRANCA_INLINE holder_store::prepared_transaction server_store::prepare_transaction(
-    const std::string& owner, const std::vector<command_words>& commands, bool releases) const {
+TRANCA_INLINE prepared_transaction server_store::prepare_transaction(const std::string& owner,
+                                                                     const std::vector<command_words>& commands,
+                                                                     bool releases) const {
     require_commands(commands);
     scripted_transaction request{
         commands,
@@ -87,7 +88,7 @@ TRANCA_INLINE holder_store::prepared_transaction server_store::prepare_transacti
 }
 
 // The request is repeated only if it has certainly not run.
-TRANCA_INLINE reply server_store::run_transaction(const scripted_transaction& request) const {
+TRANCA_INLINE std::optional<commit_outcome> server_store::run_transaction(const scripted_transaction& request) const {
     constexpr std::string_view check_and_run = R"lua(
 local owner, action, lock_count, queue_suffix = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 for i = 1, lock_count do
@@ -104,13 +105,14 @@ return {replies, deleted == lock_count and 1 or 0}
     if (redis.may_be_stale()) query([this] { return redis.pipeline({command_words{"GET", key}}); });
 
     const auto script = std::string{queue() ? wake_function : ""}.append(run_commands_function).append(check_and_run);
-    auto result = begin(operation::commit).run([&] {
+    const auto result = begin(operation::commit).run([&] {
         auto answer = redis.pipeline({request.eval(script)}).front();
         if (!answer.is_error()) return answer;
         throw hiredis::to_error(answer.text(), may_follow_execution(answer.text()) ? effect::in_doubt : effect::none);
     });
-    if (!result.is_nil() && result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
-    return result;
+    if (result.is_nil()) return std::nullopt;
+    if (result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
+    return commit_outcome{result[0], result[1].native_handle().integer == 1};
 }
 
 }  // namespace detail
