@@ -90,12 +90,7 @@ public:
 
     /// Commits between two renewals. Meanwhile the lease counts as ended, because the server may have released it.
     reply commit(const command_list& commands) {
-        std::optional<turn> exclusive{std::in_place, *this};
-        expire_guard_if_ended();
-        change_phase(phase::renewing, phase::committing);
-        auto result = write(&guard::commit, commands);
-        phase_ = phase::given_up;
-        exclusive.reset();
+        auto result = commit_in_turn(commands);
         events_.on_release(*store_, held_.is_released() ? release_result::released : release_result::unknown);
         return result;
     }
@@ -127,7 +122,6 @@ private:
         explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {}
         ~turn() {
             self.publish();
-            self.change_phase(phase::committing, phase::renewing);
             self.changed_.notify_one();
             self.wake_watcher();
         }
@@ -164,6 +158,7 @@ private:
     void renew_while_valid();
     void renew_if_due() noexcept;
     void renew();
+    reply commit_in_turn(const command_list& commands);
     reply write(reply (guard::*operation)(const command_list&), const command_list& commands);
 
     void set_cause(std::optional<error> failure) noexcept;

@@ -109,6 +109,21 @@ TRANCA_INLINE void guard_renewer::renew() {
     publish();
 }
 
+TRANCA_INLINE reply guard_renewer::commit_in_turn(const command_list& commands) {
+    const turn exclusive{*this};
+    expire_guard_if_ended();
+    change_phase(phase::renewing, phase::committing);
+    try {
+        auto result = write(&guard::commit, commands);
+        phase_ = phase::given_up;
+        return result;
+    } catch (...) {
+        publish();  // A lease that the failure has ended must not look valid for a moment.
+        change_phase(phase::committing, phase::renewing);
+        throw;
+    }
+}
+
 TRANCA_INLINE reply guard_renewer::write(reply (guard::*operation)(const command_list&), const command_list& commands) {
     try {
         return (held_.*operation)(commands);
