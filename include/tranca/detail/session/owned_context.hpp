@@ -128,6 +128,13 @@ template <class Connect>
     return addresses;
 }
 
+/// Why a pool opens a context.
+enum class context_role {
+    first,        ///< The server has never answered, so its port may expect TLS.
+    replacement,  ///< All earlier contexts are closed, so the host name is resolved again.
+    addition,     ///< Other contexts are open, so this one uses their address, and is tested before it gets a request.
+};
+
 /// A context that a connection has opened for itself. The context is never exposed, so one that was opened from
 /// options without TLS cannot be using it, and only those take write_path::socket.
 class owned_context {
@@ -136,26 +143,24 @@ public:
     ///
     /// @param secure What starts TLS, if the options ask for that.
     /// @param previous The address of the previous context, or an empty one to start afresh.
-    /// @param is_addition Whether other contexts are open, so that this one has to use their address.
-    /// @param has_worked Whether an earlier context has had a reply, which shows that the port does not expect TLS.
     owned_context(const connection_options& options, const tls_connector& secure, const os::numeric_address& previous,
-                  bool is_addition, bool has_worked)
+                  context_role role)
         : timeout_(options.command_timeout),
           path_(options.tls ? write_path::hiredis : write_path::socket),
           uses_tls_(options.tls.has_value()),
-          may_need_tls_(!options.tls && options.unix_socket.empty() && !is_addition && !has_worked) {
+          may_need_tls_(!options.tls && options.unix_socket.empty() && role == context_role::first) {
         if (!options.unix_socket.empty()) connect_to_socket(options);
-        else if (is_addition) connect_to_host(options, {previous});
+        else if (role == context_role::addition) connect_to_host(options, {previous});
         else connect_to_host(options, resolve(options, previous));
         ::redisSetTimeout(context_.get(), os::to_timeval(timeout_));
         if (options.tls) secure(*context_, [&] { handshake(*context_, options, true); });
-        else with_tls_hint([&] { handshake(*context_, options, is_addition); });
+        else with_tls_hint([&] { handshake(*context_, options, role == context_role::addition); });
         const bool has_logged_in = !options.password.empty() || options.database != 0;
         if (has_logged_in) may_need_tls_ = false;
     }
 
     /// Calls the application's factory, and gives its context the default timeout unless it has one.
-    owned_context(const std::function<redisContext*()>& factory, bool is_addition)
+    owned_context(const std::function<redisContext*()>& factory, context_role role)
         : context_(adopt([&] { return call(factory); }, "the context factory")),
           timeout_(os::receive_timeout(context_->fd)) {
         if (timeout_ == milliseconds::zero()) {
@@ -164,7 +169,7 @@ public:
         }
         connection_options without_login;
         without_login.command_timeout = timeout_;
-        handshake(*context_, without_login, is_addition);
+        handshake(*context_, without_login, role == context_role::addition);
     }
 
     /// Returns one reply per command, as round_trip() does.

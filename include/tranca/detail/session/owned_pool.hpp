@@ -14,6 +14,7 @@
 #include <tranca/detail/session/session.hpp>
 #include <tranca/detail/util/fifo_condition.hpp>
 #include <tranca/detail/util/process_local.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -32,9 +33,8 @@ public:
         address_ =
             options.unix_socket.empty() ? options.host + ':' + std::to_string(options.port) : options.unix_socket;
         const auto secure = options.tls ? hiredis::make_tls_connector(options, hiredis::server_of(options)) : nullptr;
-        open_ = [this, options, secure](const os::numeric_address& previous, bool is_addition) {
-            return hiredis::owned_context{hiredis::with_fetched_password(options), secure, previous, is_addition,
-                                          has_worked_};
+        open_ = [options, secure](const os::numeric_address& previous, context_role role) {
+            return hiredis::owned_context{hiredis::with_fetched_password(options), secure, previous, role};
         };
         if (options.check_every && options.unix_socket.empty())
             watched_ = {options.host, options.port, *options.check_every};
@@ -42,8 +42,8 @@ public:
 
     owned_pool(std::function<redisContext*()> factory, int max_size) : owned_pool(max_size, default_timeout) {
         if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
-        open_ = [factory = std::move(factory)](const os::numeric_address& /*previous*/, bool is_addition) {
-            return hiredis::owned_context{factory, is_addition};
+        open_ = [factory = std::move(factory)](const os::numeric_address& /*previous*/, context_role role) {
+            return hiredis::owned_context{factory, role};
         };
     }
 
@@ -55,8 +55,9 @@ public:
     // failing, as it does through some proxies, the pool suspends blocking for `pause_in_blocking`.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) override {
         auto& pool = state_.get();
-        const blocked_request own{pool.blocked};
-        const bool is_over_quota = own.count_at_start > max_size_ / 4;
+        const int blocked = ++pool.blocked;
+        const scope_exit unblock{[&] { --pool.blocked; }};
+        const bool is_over_quota = blocked > max_size_ / 4;
         if (is_over_quota || clock::now() < pool.may_block_from.load()) return std::nullopt;
         const bool has_previous_block_worked = pool.has_last_block_worked;
         try {
@@ -76,6 +77,8 @@ public:
     bool is_thread_safe() const noexcept override { return true; }
 
 private:
+    using context_role = hiredis::context_role;
+
     static constexpr std::chrono::seconds max_idle_time{30};
     static constexpr std::chrono::seconds pause_after_refusal{1};
     static constexpr std::chrono::seconds pause_in_blocking{10};
@@ -108,13 +111,6 @@ private:
         std::atomic<int> blocked{0};
         std::atomic<bool> has_last_block_worked{false};
         std::atomic<clock::time_point> may_block_from{(clock::time_point::min)()};
-    };
-
-    struct blocked_request {
-        ~blocked_request() { --count; }
-
-        std::atomic<int>& count;
-        const int count_at_start = ++count;
     };
 
     // One use of the pool, from the start of the wait until the context is given back.
@@ -190,6 +186,11 @@ private:
         return pool.generation_size == 0 || clock::now() >= pool.refused_until;
     }
 
+    [[nodiscard]] context_role next_role(const state& pool) const noexcept {
+        if (pool.generation_size > 0) return context_role::addition;
+        return has_worked_ ? context_role::replacement : context_role::first;
+    }
+
     static void take_idle(request& use) noexcept {
         auto& pool = use.pool;
         use.context = std::move(pool.idle.back().context);
@@ -202,19 +203,18 @@ private:
     void open(request& use, std::unique_lock<std::mutex>& lock) const {
         auto& pool = use.pool;
         assert(pool.idle.empty());
-        const bool is_addition = pool.generation_size > 0;
+        const auto role = next_role(pool);
         use.generation = pool.generation;
         const auto start = clock::now();
         try {
-            use.context = open_unlocked(pool, is_addition, lock);
+            use.context = open_unlocked(pool, role, lock);
         } catch (const error&) {
-            if (!is_addition) {
+            if (role != context_role::addition) {
                 pool.address = {};
                 throw;
             }
             const bool is_outage = use.generation != pool.generation;  // An open context has failed as well.
-            if (is_outage) return;
-            pause_growth(pool, clock::now() - start);
+            if (!is_outage) pause_growth(pool, clock::now() - start);
             return;
         }
         ++pool.in_use;
@@ -230,23 +230,16 @@ private:
         pool.may_block_from = pool.refused_until + pause_in_blocking;  // A release would wait behind the block.
     }
 
-    hiredis::owned_context open_unlocked(state& pool, bool is_addition, std::unique_lock<std::mutex>& lock) const {
-        const auto finish = [&] {
-            lock.lock();
-            pool.is_opening = false;
-            pool.available.notify();
-        };
+    hiredis::owned_context open_unlocked(state& pool, context_role role, std::unique_lock<std::mutex>& lock) const {
         const auto previous = pool.address;
         pool.is_opening = true;
         lock.unlock();
-        try {
-            auto context = open_(previous, is_addition);
-            finish();
-            return context;
-        } catch (...) {
-            finish();
-            throw;
-        }
+        const scope_exit finish{[&] {
+            lock.lock();
+            pool.is_opening = false;
+            pool.available.notify();
+        }};
+        return open_(previous, role);
     }
 
     static void give_back(request& use) noexcept {
@@ -280,7 +273,7 @@ private:
         pool.refused_until = (clock::time_point::min)();
     }
 
-    std::function<hiredis::owned_context(const os::numeric_address& previous, bool is_addition)> open_;
+    std::function<hiredis::owned_context(const os::numeric_address& previous, context_role role)> open_;
     std::optional<watched_name> watched_;
     std::string address_;
     const int max_size_;
