@@ -25,24 +25,7 @@ public:
     static void dispose(lockable_state* state, const void* adapter) noexcept;
 
     /// The wait for a turn counts as part of the acquire in its events.
-    template <class Deadline>
-    [[nodiscard]] bool try_lock_until(Deadline deadline) {
-        bool has_turn = false;
-        const auto acquire = [&] {
-            has_turn = take_turn(time_left_until(deadline));
-            return has_turn ? lock_->wait_until({deadline, never_stop{}}) : guard{};
-        };
-        try {
-            renewing_guard held{lock_->with_events(acquire)};
-            const bool is_held = !held.empty();
-            if (is_held) keep(std::move(held));
-            else if (has_turn) end_turn();
-            return is_held;
-        } catch (...) {
-            if (has_turn) end_turn();
-            throw;
-        }
-    }
+    [[nodiscard]] bool try_lock(const wait_limit& limit);
 
     /// Releases the lock if it is held, and lets the next thread take its turn.
     void end_turn() noexcept;
@@ -58,8 +41,7 @@ private:
         bool is_disposed = false;  // Leases are then left to expire.
     };
 
-    /// Waits in FIFO order until no other thread holds the lock or is acquiring it, and returns false after the
-    /// timeout.
+    /// Waits in FIFO order until no other thread has its turn, and returns false after the timeout.
     [[nodiscard]] bool take_turn(milliseconds timeout);
 
     void keep(renewing_guard held) noexcept;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <tranca/detail/system/exit_detection.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
@@ -35,6 +36,25 @@ TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* ad
     static std::atomic<lockable_state*> leaked{nullptr};  // The list keeps leak detectors quiet.
     if (is_in_use) state->next_leaked_ = leaked.exchange(state);
     else delete state;
+}
+
+TRANCA_INLINE bool lockable_state::try_lock(const wait_limit& limit) {
+    enum class progress { waiting_for_turn, acquiring, holding };
+    auto reached = progress::waiting_for_turn;
+    const scope_exit give_up{[&] {
+        if (reached == progress::acquiring) end_turn();
+    }};
+
+    renewing_guard held{lock_->with_events([&] {
+        const bool has_turn = take_turn(limit.time_left());
+        if (!has_turn) return guard{};
+        reached = progress::acquiring;
+        return lock_->wait_until(limit);
+    })};
+    if (held.empty()) return false;
+    keep(std::move(held));
+    reached = progress::holding;
+    return true;
 }
 
 TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
