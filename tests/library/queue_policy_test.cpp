@@ -39,11 +39,13 @@ protected:
     }
 
     /// Returns how long the thread has to sleep, or zero if it makes its attempt now.
-    clock::duration sleep_of(thread& self) { return policy.try_end_pause(self, now).value_or(now) - now; }
+    clock::duration sleep_of(thread& self) { return policy.attempt_or_postpone(self, now).value_or(now) - now; }
 
     bool attempts(thread& self) { return sleep_of(self) == 0ms; }
 
-    bool waits_for_notification(thread& self) { return policy.try_end_pause(self, now) == clock::time_point::max(); }
+    bool waits_for_notification(thread& self) {
+        return policy.attempt_or_postpone(self, now) == clock::time_point::max();
+    }
 
     void release(const key_list& keys = {"a"}) {
         policy.on_release_sent(keys, now);

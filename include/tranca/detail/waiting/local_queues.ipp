@@ -80,7 +80,7 @@ TRANCA_INLINE void local_waiter::begin_attempt() noexcept {
 TRANCA_INLINE bool local_waiter::wait_until_due(clock::time_point deadline) {
     std::unique_lock lock{mutex_};
     for (auto now = clock::now(); now < deadline; now = clock::now()) {
-        const auto next_check = policy_.try_end_pause(*self_, now);
+        const auto next_check = policy_.attempt_or_postpone(*self_, now);
         if (!next_check) return true;
         self_->changed.wait_until(lock, (std::min)(*next_check, deadline));
     }

@@ -62,8 +62,8 @@ public:
     }
 
     /// Begins the thread's next attempt and returns nothing if that is due. Otherwise, returns when to ask again.
-    [[nodiscard]] std::optional<clock::time_point> try_end_pause(waiter& self, clock::time_point now) noexcept {
-        if (self.terms.has_tickets) return try_end_pause_with_ticket(self, now);
+    [[nodiscard]] std::optional<clock::time_point> attempt_or_postpone(waiter& self, clock::time_point now) noexcept {
+        if (self.terms.has_tickets) return attempt_with_ticket_or_postpone(self, now);
         const auto turn = start_of_turn(self, now);
         if (now < turn) return turn;
         if (!self.front_since) self.front_since = now;
@@ -71,7 +71,7 @@ public:
 
         self.next_poll = (std::max)(self.next_poll, self.line->earliest_poll);
         const bool is_known_to_be_busy = self.line->vacancies == 0;
-        if (is_known_to_be_busy) return try_poll(self, now);
+        if (is_known_to_be_busy) return poll_or_postpone(self, now);
         begin_attempt(self, now);
         return std::nullopt;
     }
@@ -162,14 +162,14 @@ private:
 
     // The server keeps the order and may be waiting for this thread. So a new front takes its ticket at once, never
     // holds back, and never waits for another thread again.
-    [[nodiscard]] std::optional<clock::time_point> try_end_pause_with_ticket(waiter& self,
-                                                                             clock::time_point now) noexcept {
+    [[nodiscard]] std::optional<clock::time_point> attempt_with_ticket_or_postpone(waiter& self,
+                                                                                   clock::time_point now) noexcept {
         if (!self.front_since) {
             const auto turn = start_of_turn(self, now);
             if (now < turn) return turn;
             self.front_since = now;
         } else if (self.line->vacancies == 0) {
-            return try_poll(self, now);
+            return poll_or_postpone(self, now);
         }
         begin_attempt(self, now);
         return std::nullopt;
@@ -200,7 +200,7 @@ private:
     // The polls for all keys together leave half of a pool to the holders, whose releases they would otherwise delay. A
     // poll for which there is no room is put off, and for longer with many keys, whose threads would otherwise do
     // nothing but wake up.
-    [[nodiscard]] std::optional<clock::time_point> try_poll(waiter& self, clock::time_point now) noexcept {
+    [[nodiscard]] std::optional<clock::time_point> poll_or_postpone(waiter& self, clock::time_point now) noexcept {
         if (now < self.next_poll) return self.next_poll;
 
         const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
