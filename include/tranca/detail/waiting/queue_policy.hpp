@@ -50,6 +50,7 @@ public:
     [[nodiscard]] bool join_if_busy(waiter& self, clock::time_point now) {
         constexpr milliseconds recently{20};
         const auto line = find_queue(self.terms);
+        // While readers are being admitted, another one will probably get in too.
         const bool admits_readers = line && self.terms.has_tickets && line->vacancies > 1;
         if (admits_readers) return false;
         const bool is_busy = line && line->last_answer && now - *line->last_answer < recently;
@@ -61,19 +62,21 @@ public:
         self.next_poll = now + pause;
     }
 
-    /// Begins the thread's next attempt and returns nothing if that is due. Otherwise, returns when to ask again.
-    [[nodiscard]] std::optional<clock::time_point> attempt_or_postpone(waiter& self, clock::time_point now) noexcept {
+    /// The time at which a thread has to ask again, or `attempt_begun`.
+    using decision = std::optional<clock::time_point>;
+    static constexpr decision attempt_begun = std::nullopt;
+
+    /// Begins the thread's next attempt if that is due.
+    [[nodiscard]] decision attempt_or_postpone(waiter& self, clock::time_point now) noexcept {
         if (self.terms.has_tickets) return attempt_with_ticket_or_postpone(self, now);
+
         const auto turn = start_of_turn(self, now);
         if (now < turn) return turn;
         if (!self.front_since) self.front_since = now;
         if (now < self.line->held_back_until) return self.line->held_back_until;
 
         self.next_poll = (std::max)(self.next_poll, self.line->earliest_poll);
-        const bool is_known_to_be_busy = self.line->vacancies == 0;
-        if (is_known_to_be_busy) return poll_or_postpone(self, now);
-        begin_attempt(self, now);
-        return std::nullopt;
+        return attempt_or_poll(self, now);
     }
 
     /// Records an attempt. That includes one at a deadline, which would otherwise stop the queue if it hangs.
@@ -162,17 +165,22 @@ private:
 
     // The server keeps the order and may be waiting for this thread. So a new front takes its ticket at once, never
     // holds back, and never waits for another thread again.
-    [[nodiscard]] std::optional<clock::time_point> attempt_with_ticket_or_postpone(waiter& self,
-                                                                                   clock::time_point now) noexcept {
-        if (!self.front_since) {
-            const auto turn = start_of_turn(self, now);
-            if (now < turn) return turn;
-            self.front_since = now;
-        } else if (self.line->vacancies == 0) {
-            return poll_or_postpone(self, now);
-        }
+    [[nodiscard]] decision attempt_with_ticket_or_postpone(waiter& self, clock::time_point now) noexcept {
+        const bool has_ticket = self.front_since.has_value();
+        if (has_ticket) return attempt_or_poll(self, now);
+
+        const auto turn = start_of_turn(self, now);
+        if (now < turn) return turn;
+        self.front_since = now;
         begin_attempt(self, now);
-        return std::nullopt;
+        return attempt_begun;
+    }
+
+    // An attempt that is expected to succeed begins at once. Any other is a *poll*, and those are rationed.
+    [[nodiscard]] decision attempt_or_poll(waiter& self, clock::time_point now) noexcept {
+        if (self.line->vacancies == 0) return poll_or_postpone(self, now);
+        begin_attempt(self, now);
+        return attempt_begun;
     }
 
     // Returns when the thread can next be the front, with fewer attempts ahead of it than the queue allows.
@@ -200,7 +208,7 @@ private:
     // The polls for all keys together leave half of a pool to the holders, whose releases they would otherwise delay. A
     // poll for which there is no room is put off, and for longer with many keys, whose threads would otherwise do
     // nothing but wake up.
-    [[nodiscard]] std::optional<clock::time_point> poll_or_postpone(waiter& self, clock::time_point now) noexcept {
+    [[nodiscard]] decision poll_or_postpone(waiter& self, clock::time_point now) noexcept {
         if (now < self.next_poll) return self.next_poll;
 
         const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
@@ -212,7 +220,7 @@ private:
         }
         begin_attempt(self, now);
         *slot = {&self, stall_time(self)};
-        return std::nullopt;
+        return attempt_begun;
     }
 
     // While our threads pass a lock on without a break, other processes never find it free. So the front holds back for
