@@ -70,9 +70,12 @@ private:
         // Step 2: set the same key to the same random value on all masters.
         const auto owner = store().new_owner_token();
         const auto claims = store().masters.ask({detail::request_kind::claim, owner, claim_command(owner)});
+        auto votes = claims;
         std::optional<std::uint64_t> fence;
-        if (fences_key_ && claims.is_won()) fence = claims.highest_fence + detail::fences_per_grant;
-        const auto votes = fence ? record_fence(owner, *fence) : claims;
+        if (fences_key_ && claims.is_won()) {  // A fenced lock also has to win a second vote, on its fencing token.
+            fence = claims.highest_fence + detail::fences_per_grant;
+            votes = record_fence(owner, *fence);
+        }
 
         // Steps 3 and 4: a majority in time gives the lock, for what is left of the lease.
         if (votes.is_won()) {

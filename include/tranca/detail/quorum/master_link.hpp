@@ -44,6 +44,8 @@ struct ballot {
         }
     }
 
+    [[nodiscard]] bool is_decided() const noexcept { return !result.needs_more_votes(request.kind); }
+
     const quorum_request request;
     const clock::time_point start = clock::now();
     tally result;
@@ -67,8 +69,9 @@ public:
 
     void post(const std::shared_ptr<ballot>& next) {
         constexpr std::size_t max_backlog = 10'000;
-        const bool is_canceled = next->request.kind == request_kind::release && cancel_claim(next->request.owner);
-        if (is_canceled) {
+        if (next->request.kind == request_kind::release && has_unsent_claim(next->request.owner)) {
+            // The two cancel out, so the queue of a silent master has only the current locks.
+            drop_requests_of(next->request.owner);
             next->record(index_, vote::no);
             // On an empty queue it is sent anyway, because unconfirmed releases travel only with another request.
             if (!queue_.empty()) return;
@@ -84,15 +87,17 @@ public:
 private:
     using ballots = std::vector<std::shared_ptr<ballot>>;
 
-    // A claim that is still queued and its release cancel out, so a silent master's queue has only the current locks.
-    bool cancel_claim(const std::string& owner) noexcept {
+    [[nodiscard]] bool has_unsent_claim(const std::string& owner) const noexcept {
+        for (const auto& each : queue_)
+            if (each->request.kind == request_kind::claim && each->request.owner == owner) return true;
+        return false;
+    }
+
+    void drop_requests_of(const std::string& owner) noexcept {
         const auto is_owners = [&](const auto& each) { return each->request.owner == owner; };
-        const auto first = std::find_if(queue_.begin(), queue_.end(), is_owners);
-        if (first == queue_.end() || (*first)->request.kind != request_kind::claim) return false;
         for (const auto& each : queue_)
             if (is_owners(each)) each->record(index_, vote::failed);
-        queue_.erase(std::remove_if(first, queue_.end(), is_owners), queue_.end());
-        return true;
+        queue_.erase(std::remove_if(queue_.begin(), queue_.end(), is_owners), queue_.end());
     }
 
     void serve() noexcept {

@@ -36,6 +36,16 @@ struct quorum_state::links {
         return (std::min)(latest, sent.start);
     }
 
+    // The deadline is computed anew after each wait, because a master may have ended its silence.
+    void wait_briefly_for_decision(ballot& sent, std::unique_lock<std::mutex>& lock) const {
+        const auto patience = quorum_patience + 2 * (clock::now() - sent.start);
+        while (!sent.is_decided()) {
+            const auto deadline = silent_since(sent) + patience;
+            if (clock::now() >= deadline) return;
+            sent.changed.wait_until(lock, deadline);
+        }
+    }
+
     std::mutex mutex;  // One for all masters, so that the threads of a process never split a vote among themselves.
     std::deque<master_link> all;
 };
@@ -73,13 +83,8 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
 
     // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
     // because its lease is at stake.
-    const auto patience = quorum_patience + 2 * (clock::now() - sent->start);
-    while (result.needs_more_votes(sent->request.kind)) {
-        const auto deadline = masters.silent_since(*sent) + patience;
-        if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock);
-        else if (clock::now() < deadline) sent->changed.wait_until(lock, deadline);
-        else break;
-    }
+    if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
+    else masters.wait_briefly_for_decision(*sent, lock);
     return result;
 }
 
