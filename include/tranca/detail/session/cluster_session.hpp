@@ -127,22 +127,29 @@ private:
         }
     }
 
-    // The seeds come first, because only they define which Cluster is ours. A node that reports the Cluster as down may
-    // have missed a failover, so its map never replaces another one.
+    // The seeds come first, because only they define which Cluster is ours.
     void update(map_ptr& map) override {
-        const auto read_map = [&](node& sender) {
-            const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
-            const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
-            if (!may_be_cut_off || !map) map = parse_map(replies[0], sender, map ? map->members : seeds_);
-            if (may_be_cut_off) throw error(errc::cluster_down, printable(sender.address.host));
-            return true;
+        const auto ask = [&](node& sender) {
+            read_map(sender, map);
+            return true;  // One answer is enough.
         };
         try {
-            ask_in_turn(seeds_, map != nullptr, read_map);
+            ask_in_turn(seeds_, map != nullptr, ask);
         } catch (const error&) {
             if (!map) throw;
-            ask_in_turn(map->members, true, read_map);
+            const auto last_known = map;
+            ask_in_turn(last_known->members, /*has_route=*/true, ask);
         }
+    }
+
+    // A node that reports the Cluster as down may have missed a failover. This then throws so that the next node is
+    // asked, and takes the node's map only if there is no other.
+    void read_map(node& sender, map_ptr& map) const {
+        const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
+        const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
+        if (!map) map = parse_map(replies[0], sender, seeds_);
+        else if (!may_be_cut_off) map = parse_map(replies[0], sender, map->members);
+        if (may_be_cut_off) throw error(errc::cluster_down, printable(sender.address.host));
     }
 
     // Each range has its first slot, its last one, its master, and then its replicas. Known nodes keep their pools.
