@@ -43,6 +43,19 @@ inline void throw_if_rejected(const SSL& session, const std::string& server) {
     if (ERR_GET_LIB(::ERR_peek_last_error()) == ERR_LIB_SSL) openssl::fail(server, openssl::handshake_error(session));
 }
 
+/// Returns whether the handshake has succeeded. It tries once more after the deadline, in case this process was paused.
+[[nodiscard]] inline bool finish_handshake(SSL& session, os::socket_handle socket, clock::time_point deadline,
+                                           const std::string& server) {
+    for (;;) {
+        const auto time_left = poll_timeout_until(deadline);
+        const int state = ::SSL_get_error(&session, ::SSL_connect(&session));
+        if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_WANT_WRITE) return state == SSL_ERROR_NONE;
+        if (time_left == milliseconds::zero())
+            openssl::fail(server, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
+        os::wait_until_ready(socket, state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, time_left);
+    }
+}
+
 /// Performs the handshake, and returns the session, which then belongs to the context. That stays non-blocking, because
 /// a blocking OpenSSL would ignore the deadline of a request, and a signal would fail a write.
 inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, milliseconds timeout,
@@ -51,18 +64,12 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
     const auto deadline = deadline_after(timeout);
     os::set_blocking(context.fd, false);
     context.flags &= ~REDIS_BLOCK;
-    const bool has_started = ::redisInitiateSSL(&context, &session) == REDIS_OK;
-    if (has_started) static_cast<void>(owned.release());
 
-    for (bool is_overdue = false; has_started;) {
-        const int state = ::SSL_get_error(&session, ::SSL_connect(&session));
-        if (state == SSL_ERROR_NONE) return session;
-        if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_WANT_WRITE) break;
-        if (is_overdue)
-            openssl::fail(server, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
-        const auto time_left = poll_timeout_until(deadline);
-        is_overdue = time_left == milliseconds::zero();
-        os::wait_until_ready(context.fd, state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, time_left);
+    const int status = ::redisInitiateSSL(&context, &session);
+    if (status == REDIS_OK) {
+        static_cast<void>(owned.release());
+        const bool is_established = finish_handshake(session, context.fd, deadline, server);
+        if (is_established) return session;
     }
     throw_if_rejected(session, server);
     openssl::fail(server, "the connection was closed", errc::connect_failed);
