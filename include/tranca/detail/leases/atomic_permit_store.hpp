@@ -21,12 +21,13 @@ public:
     // The script reads first, because during a slot migration it cannot access a key that it has just emptied.
     arguments release_command(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
+local owner = ARGV[1]
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1])
-local last_two = redis.call('ZRANGE', KEYS[1], -2, -1, 'WITHSCORES')
-redis.call('ZREM', KEYS[1], ARGV[1])
-if last_two[3] == ARGV[1] then redis.call('PEXPIREAT', KEYS[1], last_two[2]) end
+local expiry = redis.call('ZSCORE', KEYS[1], owner)
+local _, previous_expiry, last = unpack(redis.call('ZRANGE', KEYS[1], -2, -1, 'WITHSCORES'))
+redis.call('ZREM', KEYS[1], owner)
+if last == owner then redis.call('PEXPIREAT', KEYS[1], previous_expiry) end
 if not expiry or tonumber(expiry) <= now then return 0 end
 return 1
 )lua";
@@ -37,12 +38,13 @@ return 1
     // script's first write. A score is never lowered, in case the server's clock was set back.
     arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(
+local owner, ttl = ARGV[1], ARGV[2]
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
-local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1])
+local expiry = redis.call('ZSCORE', KEYS[1], owner)
 if not expiry then return 0 end
-if tonumber(expiry) < now + ARGV[2] then redis.call('ZADD', KEYS[1], now + ARGV[2], ARGV[1]) end
+if tonumber(expiry) < now + ttl then redis.call('ZADD', KEYS[1], now + ttl, owner) end
 local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
 redis.call('PEXPIREAT', KEYS[1], last_expiry)
 return 1

@@ -72,8 +72,9 @@ local expiry = redis.call('ZSCORE', readers, owner)
 if holder and holder ~= 'readers' then return -1 end
 if not holder or not expiry then return 0 end
 local now = server_time()
-local latest = redis.call('ZRANGE', readers, 0, 1, 'REV', 'WITHSCORES')
-local others_expiry = latest[latest[1] == owner and 4 or 2]
+local last, last_expiry, _, previous_expiry = unpack(redis.call('ZRANGE', readers, 0, 1, 'REV', 'WITHSCORES'))
+local others_expiry = last_expiry
+if last == owner then others_expiry = previous_expiry end
 if others_expiry and tonumber(others_expiry) > now then
   redis.call('ZREM', readers, owner)
   keep_until(lock, readers, others_expiry)

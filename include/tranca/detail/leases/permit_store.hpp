@@ -48,10 +48,11 @@ public:
     // Follows "Redis in Action", listings 6.13 and 6.15.
     arguments release_command(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
-local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
-redis.call('ZREM', KEYS[1], ARGV[1])
-if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end
-if not score or tonumber(score) <= tonumber(ARGV[2]) then return 0 end
+local owner, one_ttl_ago = ARGV[1], ARGV[2]
+local score = redis.call('ZSCORE', KEYS[1], owner)
+redis.call('ZREM', KEYS[1], owner)
+if KEYS[2] then redis.call('ZREM', KEYS[2], owner) end
+if not score or tonumber(score) <= tonumber(one_ttl_ago) then return 0 end
 return 1
 )lua";
         if (order_key_.empty()) return {"EVAL", remove_permit, "1", key, owner, clock_.one_ttl_ago()};
@@ -63,11 +64,12 @@ return 1
     // first write.
     arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(
-local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
-if not score or tonumber(score) <= tonumber(ARGV[3]) then return 0 end
-if tonumber(score) < tonumber(ARGV[2]) then
+local owner, now, one_ttl_ago = ARGV[1], ARGV[2], ARGV[3]
+local score = redis.call('ZSCORE', KEYS[1], owner)
+if not score or tonumber(score) <= tonumber(one_ttl_ago) then return 0 end
+if tonumber(score) < tonumber(now) then
   redis.call('ZREM', KEYS[1], '')
-  redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+  redis.call('ZADD', KEYS[1], now, owner)
 end
 return 1
 )lua";
