@@ -28,7 +28,6 @@
 #include <tranca/detail/session/session.ipp>
 #include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>
-#include <tranca/detail/system/process_identity.ipp>
 #include <tranca/detail/util/durations.ipp>
 #include <tranca/detail/waiting/local_queues.ipp>
 #include <tranca/detail/waiting/wait_policy.ipp>

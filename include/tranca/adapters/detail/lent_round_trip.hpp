@@ -8,7 +8,7 @@
 #include <vector>
 
 #include <tranca/detail/session/round_trip.hpp>
-#include <tranca/detail/system/process_identity.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

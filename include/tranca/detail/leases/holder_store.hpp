@@ -9,7 +9,7 @@
 #include <vector>
 
 #include <tranca/connection.hpp>
-#include <tranca/detail/protocol/ownership.hpp>
+#include <tranca/detail/protocol/lock_scripts.hpp>
 #include <tranca/release_result.hpp>
 
 namespace tranca {

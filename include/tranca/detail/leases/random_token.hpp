@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include <tranca/detail/system/host.hpp>
-#include <tranca/detail/system/process_identity.hpp>
 #include <tranca/detail/util/strings.hpp>
 #include <tranca/error.hpp>
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include <tranca/detail/protocol/fence.hpp>
-#include <tranca/detail/protocol/ownership.hpp>
+#include <tranca/detail/protocol/lock_scripts.hpp>
 #include <tranca/detail/quorum/tally.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 #include <tranca/detail/session/session.hpp>

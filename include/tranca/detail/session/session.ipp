@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/array_limits.hpp>
 #include <tranca/detail/protocol/failed_command.hpp>
 #include <tranca/detail/session/round_trip.hpp>
-#include <tranca/detail/system/process_identity.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -27,6 +27,12 @@ void start_sockets() noexcept;
 /// Fills a buffer of at most 256 bytes from the system's random source, and returns the failure, if any.
 [[nodiscard]] std::error_code fill_random(unsigned char* bytes, std::size_t size) noexcept;
 
+/// Returns process_id() without a system call, because tranca checks for fork() five times per lock.
+[[nodiscard]] int cached_process_id() noexcept;
+
+/// Returns "<host>:<pid>", which identifies a holder.
+[[nodiscard]] std::string process_label();
+
 }  // namespace detail::os
 }  // namespace TRANCA_ABI
 }  // namespace tranca

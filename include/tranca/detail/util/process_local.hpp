@@ -3,7 +3,7 @@
 #include <atomic>
 #include <memory>
 
-#include <tranca/detail/system/process_identity.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
