@@ -6,7 +6,6 @@
 
 #include <tranca/detail/leases/random_token.hpp>
 #include <tranca/detail/protocol/helper_key.hpp>
-#include <tranca/detail/protocol/lease_margin.hpp>
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/strings.hpp>
 
@@ -18,7 +17,12 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
     require_positive(ttl, "ttl");
     if (margin) require_not_negative(*margin, "margin");
     if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
-    usable = usable_time(ttl, margin ? clock::duration{*margin} : default_margin(ttl));
+
+    // The server counts whole milliseconds, and since Redis 7.2 it may remove a key when its last one starts.
+    constexpr milliseconds expiry_precision{1};
+    const auto clock_drift = clock::duration{ttl} / 1'000;
+    const auto safety_margin = margin ? clock::duration{*margin} : clock::duration{ttl} / 10;
+    usable = ttl - expiry_precision - clock_drift - safety_margin;
     if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
 }
 

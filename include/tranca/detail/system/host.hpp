@@ -16,18 +16,13 @@ namespace detail::os {
 /// Reads a monotonic clock that keeps running while the machine is suspended, if the platform has one.
 [[nodiscard]] std::chrono::nanoseconds time_with_suspensions() noexcept;
 
-[[nodiscard]] int process_id() noexcept;
-
 /// Initializes Winsock. This must precede any other Winsock call.
 void start_sockets() noexcept;
-
-/// Returns the name of this machine, or "unknown".
-[[nodiscard]] std::string host_name();
 
 /// Fills a buffer of at most 256 bytes from the system's random source, and returns the failure, if any.
 [[nodiscard]] std::error_code fill_random(unsigned char* bytes, std::size_t size) noexcept;
 
-/// Returns process_id() without a system call, because tranca checks for fork() five times per lock.
+/// Returns the process ID without a system call, because tranca checks for fork() five times per lock.
 [[nodiscard]] int cached_process_id() noexcept;
 
 /// Returns "<host>:<pid>", which identifies a holder.

@@ -41,14 +41,6 @@ TRANCA_INLINE std::chrono::nanoseconds time_with_suspensions() noexcept {
 #endif
 }
 
-TRANCA_INLINE int process_id() noexcept {
-#ifdef _WIN32
-    return static_cast<int>(::GetCurrentProcessId());
-#else
-    return ::getpid();
-#endif
-}
-
 TRANCA_INLINE void start_sockets() noexcept {
 #ifdef _WIN32
     [[maybe_unused]] static const int result = [] {
@@ -58,7 +50,7 @@ TRANCA_INLINE void start_sockets() noexcept {
 #endif
 }
 
-TRANCA_INLINE std::string host_name() {
+[[nodiscard]] inline std::string host_name() {
     start_sockets();
     constexpr int max_size = 255;
     std::array<char, max_size + 1> name{};
@@ -78,11 +70,11 @@ TRANCA_INLINE std::error_code fill_random(unsigned char* bytes, std::size_t size
 
 TRANCA_INLINE int cached_process_id() noexcept {
 #ifdef _WIN32
-    return process_id();
+    return static_cast<int>(::GetCurrentProcessId());
 #else
-    static int cached = process_id();
-    static const bool is_updated_by_fork = ::pthread_atfork(nullptr, nullptr, [] { cached = process_id(); }) == 0;
-    return is_updated_by_fork ? cached : process_id();
+    static int cached = ::getpid();
+    static const bool is_updated_by_fork = ::pthread_atfork(nullptr, nullptr, [] { cached = ::getpid(); }) == 0;
+    return is_updated_by_fork ? cached : ::getpid();
 #endif
 }
 

@@ -13,7 +13,7 @@ namespace detail {
 
 /// Removes and returns the prefix before the first delimiter in `ends`, or the whole string if it has no delimiter.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
-    const auto taken = text.substr(0, ends.size() == 1 ? text.find(ends.front()) : text.find_first_of(ends));
+    const auto taken = text.substr(0, text.find_first_of(ends));
     text.remove_prefix(taken.size());
     return taken;
 }
