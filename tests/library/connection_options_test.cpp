@@ -112,6 +112,11 @@ TEST_F(FetchPassword, FailsARequestTemporarilyWhateverItThrows) {
     EXPECT_EQ(redis.command("INCR", "a").integer(), 1);
 }
 
+TEST(ThrowingFactory, FailsARequestTemporarilyWhateverItThrows) {
+    const connection redis{[]() -> redisContext* { throw 42; }};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "the context factory", [&] { redis.connect(); }));
+}
+
 TEST_F(FetchPassword, DoesNotFallBackToTheDefaultUserIfItReturnsNothing) {
     const auto redis = connect_with([] { return ""; });
     EXPECT_TRUE(thrown_by([&] { return redis.command("INCR", "a"); }));

@@ -113,11 +113,8 @@ private:
         std::shared_ptr<redisContext> context;
         try {
             context = lend_();
-        } catch (const std::exception& failure) {
-            throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
         } catch (...) {
-            if (!std::current_exception()) throw;  // The thread is being canceled.
-            throw error(errc::connect_failed, "the connection pool threw an unknown exception");
+            hiredis::rethrow_as_connect_failure("the connection pool");
         }
         if (!context) throw error(errc::connect_failed, "the connection pool returned no context");
         return context;

@@ -55,11 +55,8 @@ inline void validate(const connection_options& options) {
     auto result = options;
     try {
         if (options.fetch_password) result.password = options.fetch_password();
-    } catch (const std::exception& failure) {
-        throw error(errc::connect_failed, "fetch_password: " + printable(failure.what(), 500));
     } catch (...) {
-        if (!std::current_exception()) throw;  // The thread is being canceled.
-        throw error(errc::connect_failed, "fetch_password threw an unknown exception");
+        rethrow_as_connect_failure("fetch_password");
     }
     return result;
 }
@@ -225,8 +222,8 @@ private:
             return factory();
         } catch (const error& failure) {
             throw with_effect(failure, effect::none);
-        } catch (const std::exception& failure) {
-            throw error(errc::connect_failed, "the context factory: " + printable(failure.what(), 500));
+        } catch (...) {
+            rethrow_as_connect_failure("the context factory");
         }
     }
 

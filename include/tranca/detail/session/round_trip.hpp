@@ -58,6 +58,18 @@ inline void require_usable(const redisContext* context, const std::string& descr
     if (context->obuf[0] != '\0') throw error(errc::invalid_argument, "the redisContext has unsent commands");
 }
 
+/// Reports the current exception, which the application's function `name` has thrown, as errc::connect_failed.
+[[noreturn]] inline void rethrow_as_connect_failure(const std::string& name) {
+    if (!std::current_exception()) throw;  // The thread is being canceled.
+    try {
+        throw;
+    } catch (const std::exception& failure) {
+        throw error(errc::connect_failed, name + ": " + printable(failure.what(), 500));
+    } catch (...) {
+        throw error(errc::connect_failed, name + " threw an unknown exception");
+    }
+}
+
 /// Throws the context's error unless `status`, the result of a hiredis function, is REDIS_OK.
 inline void check(const redisContext& context, int status) {
     if (status == REDIS_OK) return;
