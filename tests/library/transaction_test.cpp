@@ -85,6 +85,7 @@ TYPED_TEST(GuardTransaction, RejectsUnsupportedCommandsBeforeSending) {
                                         {"select", "1"},
                                         {"MULTI"},
                                         {"XREAD", "BLOCK", "0", "STREAMS", "b", "$"},
+                                        {"XREADGROUP", "GROUP", "streams", "c", "BLOCK", "0", "STREAMS", "b", ">"},
                                         {"BLPOP", "b", "0"},
                                         {"EVAL", "", "0"},
                                         too_long})

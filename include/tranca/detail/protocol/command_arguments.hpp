@@ -37,10 +37,16 @@ namespace detail {
     return command.size();
 }
 
+/// Finds an option of XREAD or XREADGROUP, and skips the names of the group and the consumer.
+[[nodiscard]] inline std::size_t index_after_option(const command_words& read, std::string_view option) noexcept {
+    const bool begins_with_group = read.size() > 1 && is_one_of(read[1], {"GROUP"});
+    return index_after(read, begins_with_group ? 4 : 1, {option});
+}
+
 /// Returns whether a command may wait on the server for something to happen.
 [[nodiscard]] inline bool may_block(const command_words& command) noexcept {
     if (is_one_of(command.front(), {"XREAD", "XREADGROUP"}))
-        return index_after(command, 1, {"BLOCK"}) < index_after(command, 1, {"STREAMS"});
+        return index_after_option(command, "BLOCK") < index_after_option(command, "STREAMS");
     return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
                                        "BZMPOP", "WAIT", "WAITAOF"});
 }
@@ -84,7 +90,7 @@ namespace detail {
     if (is_one_of(name, {"ZDIFF", "ZINTER", "ZUNION", "ZINTERCARD", "SINTERCARD", "LMPOP", "ZMPOP"}))
         return counted_keys(command, 1);
     if (is_one_of(name, {"XREAD", "XREADGROUP"})) {
-        const auto first = index_after(command, is_one_of(name, {"XREAD"}) ? 1 : 4, {"STREAMS"});
+        const auto first = index_after_option(command, "STREAMS");
         return slice(command, first, (all - first) / 2);  // The other half are IDs.
     }
 
