@@ -44,12 +44,14 @@ end
 
 local function keep_until(lock, readers, expiry)
   redis.call('PEXPIREAT', readers, expiry)
-  redis.call('SET', lock, 'readers', 'PXAT', expiry)
+  redis.call('SET', lock, 'readers')
+  redis.call('PEXPIREAT', lock, expiry)
 end
 
 local function set_lease(lock, readers, owner, ttl)
   local now = server_time()
-  redis.call('ZADD', readers, 'GT', now + ttl, owner)
+  local expiry = redis.call('ZSCORE', readers, owner) or 0
+  redis.call('ZADD', readers, math.max(expiry, now + ttl), owner)
   redis.call('ZREMRANGEBYSCORE', readers, '-inf', now)
   keep_until(lock, readers, redis.call('ZRANGE', readers, -1, -1, 'WITHSCORES')[2])
 end
@@ -72,9 +74,8 @@ local expiry = redis.call('ZSCORE', readers, owner)
 if holder and holder ~= 'readers' then return -1 end
 if not holder or not expiry then return 0 end
 local now = server_time()
-local last, last_expiry, _, previous_expiry = unpack(redis.call('ZRANGE', readers, 0, 1, 'REV', 'WITHSCORES'))
-local others_expiry = last_expiry
-if last == owner then others_expiry = previous_expiry end
+local last, others_expiry = unpack(redis.call('ZRANGE', readers, -1, -1, 'WITHSCORES'))
+if last == owner then others_expiry = redis.call('ZRANGE', readers, -2, -2, 'WITHSCORES')[2] end
 if others_expiry and tonumber(others_expiry) > now then
   redis.call('ZREM', readers, owner)
   keep_until(lock, readers, others_expiry)

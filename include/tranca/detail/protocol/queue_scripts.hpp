@@ -48,7 +48,8 @@ end
 local function take_ticket(now)
   redis.call('ZADD', seen, now, ticket)
   redis.call('PEXPIRE', seen, 1500)
-  redis.call('ZADD', queue, 'LT', now - waited, ticket)
+  local arrival = redis.call('ZSCORE', queue, ticket) or now
+  redis.call('ZADD', queue, math.min(arrival, now - waited), ticket)
   redis.call('PEXPIRE', queue, 1500)
 end
 
