@@ -23,8 +23,7 @@ class lock_wait;
 class lockable_state;
 }
 
-/// The base class of all locks and semaphores. Each of them implements a single attempt, and this class adds waiting
-/// and events.
+/// The base class of all locks and semaphores. It adds waiting and events to the single attempt that each implements.
 ///
 /// The threads of one connection that wait for the same lock form a FIFO queue. Only the first of them polls, and more
 /// rarely as time goes on. The first attempt of a wait and the one at its deadline may overtake the queue, and an
@@ -36,10 +35,10 @@ class lockable_state;
 /// A wait fails fast until it has found the lock busy, or has joined a queue that just has. After that, it survives
 /// temporary errors until its deadline, unless they break a borrowed context or leave a naive_lock in doubt. To cancel
 /// it, pass a `std::stop_token` or any other object with a thread-safe `stop_requested()`. That is checked before each
-/// attempt, and at least every 50 ms in between.
+/// attempt, and at least every 50 ms in between, or 150 ms in a fifo_lock or read_write_lock.
 ///
-/// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it, and a waiting thread
-/// does not occupy the connection between its attempts. It must outlive the calls on it.
+/// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it. A waiter occupies no
+/// context between its attempts, except as fifo_lock describes. The primitive must outlive the calls on it.
 class acquirable {
 public:
     /// Says who has a lock and for how much longer. The holder() of a lock returns this in one round trip, or
@@ -105,7 +104,7 @@ public:
     ///
     /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
     /// @return the outcome as for guard::release(), which is release_result::not_held for an empty token. After
-    ///     release_result::unknown, the connection does not repeat the release later, so call this again.
+    ///     release_result::unknown, only a redlock repeats the release later, so call this again.
     release_result release(std::string token) const noexcept {
         if (token.empty()) return release_result::not_held;
         try {

@@ -27,9 +27,9 @@ namespace detail {
 class quorum_state;
 class server_store;
 
-/// What the locks and guards of one client share, however that reaches Redis.
+/// What the locks and guards of one connection or quorum share.
 struct client_state {
-    bool is_thread_safe = true;  ///< This and the next two are explained in session.
+    bool is_thread_safe = true;  ///< The first three fields have the meanings that `session` gives them.
     bool can_reconnect = true;
     int max_requests = 16;
     process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
@@ -91,8 +91,7 @@ public:
     connection(const char* host, int port) : connection(std::string{host != nullptr ? host : ""}, port) {}
 
     /// Uses the server at `url`, which is a string in one of the forms that connection_options::parse() accepts.
-    /// @throws error with errc::invalid_url if the URL is null or malformed, or with the errors of the next
-    ///     constructor.
+    /// @throws error with errc::invalid_url if the URL is null or malformed, or as the next constructor does.
     template <class String, class = std::enable_if_t<std::is_convertible_v<const String&, std::string_view>>>
     explicit connection(const String& url) : connection(connection_options::parse(url)) {}
 
@@ -103,8 +102,7 @@ public:
     /// Opens its contexts with a function, for a setup that connection_options cannot express.
     ///
     /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
-    ///     redisSetTimeout(), or otherwise two seconds. A context that receives a RESP3 push while it is idle is
-    ///     replaced.
+    ///     redisSetTimeout(), or otherwise two seconds. An idle context that receives a RESP3 push is replaced.
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
@@ -147,8 +145,7 @@ public:
     /// its own.
     ///
     /// @return the reply.
-    /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
-    ///     behind.
+    /// @throws error with errc::invalid_argument, before sending anything, for an empty or stateful command.
     /// @throws error for an error reply, or if the connection fails. It names the command rather than its arguments,
     ///     and in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments) const;

@@ -51,7 +51,7 @@ enum class errc {
     misconf = 19,          ///< MISCONF: the server cannot write to its disk.
     moved = 20,            ///< MOVED: the key belongs to another Cluster node.
     ask = 21,              ///< ASK: the key is moving to another Cluster node.
-    no_script = 22,        ///< NOSCRIPT: the script is not cached, even after its source was sent.
+    no_script = 22,        ///< NOSCRIPT: the application's EVALSHA names a script that is not cached.
     unblocked = 23,        ///< UNBLOCKED: the server changed its role while a command was waiting.
     max_clients = 24,      ///< The server has reached its connection limit.
     server = 25,           ///< Redis sent an error reply that a retry cannot fix; what() includes its message.

@@ -57,7 +57,7 @@ struct event {
     /// The reason for a failure.
     std::string_view detail{};
 
-    /// The wait time for the outcome of an acquire, or the hold time for a release.
+    /// The wait time for the outcome of an acquire, or the hold time for a loss or a release.
     std::chrono::nanoseconds elapsed{0};
 
     /// The time at which the lock was acquired, which is identical in `acquired` and all later events of that hold.

@@ -23,8 +23,7 @@ inline namespace TRANCA_ABI {
 /// The timeout for connecting and for each round trip, unless another one is configured.
 inline constexpr milliseconds default_timeout{2'000};
 
-/// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per
-/// second.
+/// The longest pause of a waiter by default. With jitter, it allows 20 to 40 attempts per second.
 inline constexpr milliseconds default_max_poll{50};
 
 /// The address of a sentinel or a Cluster node.
@@ -41,11 +40,11 @@ struct connection_options {
     std::string user{};              ///< An ACL user, or empty for the default user.
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
+
     timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS, and again for TLS.
-    timespan command_timeout{
-        default_timeout};              ///< The timeout for each round trip, and for the wait for a free context.
-    int max_connections = 16;          ///< The number of contexts that concurrent requests may open.
-    std::optional<tls_options> tls{};  ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
+    timespan command_timeout{default_timeout};  ///< The timeout for a round trip, and for the wait for a free context.
+    int max_connections = 16;                   ///< The number of contexts that concurrent requests may open.
+    std::optional<tls_options> tls{};           ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
 
     std::vector<server_address> cluster{};    ///< Some nodes of a Cluster, which replace host and port.
     std::vector<server_address> sentinels{};  ///< All sentinels, nearest first, which replace host and port.

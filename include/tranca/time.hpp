@@ -11,7 +11,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// The clock of all leases and deadlines.
+/// The clock of deadlines and of guard::safe_until().
 using clock = std::chrono::steady_clock;
 
 /// The resolution of all TTLs and timeouts.

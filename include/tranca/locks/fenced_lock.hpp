@@ -41,8 +41,7 @@ public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
     /// @param server The connection to use, of which this object and its guards keep a copy.
-    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, any braces must form a hash
-    ///     tag.
+    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, braces must form a hash tag.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     fenced_lock(const connection& server, detail::lock_name name, const lock_options& options = {})

@@ -22,8 +22,8 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// try_acquire() never passes the queue, and a wait that is shorter than the queue never succeeds. At most a quarter of
-/// a connection's contexts block, and such a wait notices its stop token within 150 ms. Other waiters and adapters
-/// poll.
+/// a connection's contexts block, and such a wait notices its stop token within 150 ms. Other waiters poll, as do all
+/// that use the application's own context, pool or client.
 ///
 /// The threads of a connection take their tickets one after another, each dated back to the start of its wait. If holds
 /// are shorter than a round trip, another connection can get in between. A blocked waiter notices within 700 ms that
@@ -42,8 +42,7 @@ public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
     /// @param server The connection to use, of which this object and its guards keep a copy.
-    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, any braces must form a hash
-    ///     tag.
+    /// @param name A non-empty name, which is appended to the key prefix. In a Cluster, braces must form a hash tag.
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     fifo_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
@@ -55,8 +54,7 @@ public:
     using server_primitive::holder;
 
 private:
-    // must_wait() takes the ticket and checks its turn. A request that was sent twice succeeds if it finds its own
-    // lock.
+    // must_wait() takes the ticket and checks its turn. A resent request succeeds if it finds its own lock.
     bool try_claim(detail::claim_requests& redis, const std::string& /*owner*/) const override {
         constexpr std::string_view claim = R"lua(
 local lock, fences, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]

@@ -33,8 +33,7 @@ inline namespace TRANCA_ABI {
 /// Source: *Redis in Action*, section 6.2.4, warns of the deadlock.
 class multi_lock final : public detail::server_primitive {
 public:
-    /// Creates a handle to a set of locks, without contacting Redis. main_key() is the first of their keys in sorted
-    /// order.
+    /// Creates a handle to a set of locks, without contacting Redis. main_key() is the key that sorts first.
     ///
     /// @param server The connection to use, of which this object and its guards keep a copy.
     /// @param names From 1 to 100 non-empty strings, in braces or in a container. Each is appended to the key prefix,

@@ -31,7 +31,8 @@ public:
     prepared_transaction prepare_transaction(const std::string& owner, const std::vector<command_words>& commands,
                                              bool releases) const override;
 
-    /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request.
+    /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request. This is a
+    /// best effort, because a script may return before it reaches the forbidden command.
     void check_permissions() const;
 
     /// Sends one extension, and returns whether `owner` holds the lock.

@@ -38,8 +38,7 @@ void* make_limited_array(const redisReadTask* task, Count elements) {
     return is_allowed ? default_reply_functions().createArray(task, elements) : nullptr;
 }
 
-/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array that is too long or too
-/// deep.
+/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array beyond those limits.
 [[nodiscard]] inline redisReplyObjectFunctions* limited_reply_functions() {
     static auto limited = [] {
         auto functions = default_reply_functions();

@@ -68,8 +68,8 @@ namespace detail {
     // clang-format on
 }
 
-/// Returns the keys of a command. Other commands, such as a module's or BLPOP, are assumed to start with their only
-/// key.
+/// Returns the keys of a command. Unlisted ones, such as a module's or BLPOP, are assumed to have only one, which comes
+/// first.
 [[nodiscard]] inline command_words keys_of(const command_words& command) {
     const auto name = command.front();
     const auto all = command.size();

@@ -26,7 +26,7 @@ namespace detail {
     return key.find_first_of("{}") != std::string_view::npos && hash_tag(key).size() == key.size();
 }
 
-/// Returns an auxiliary key of a primitive, such as lock:a:{lock:a}:queue or lock:{shop}:7:{shop}:queue. It is unique
+/// Returns an auxiliary key of a primitive, such as lock:a:{lock:a}:fences or lock:{shop}:7:{shop}:fences. It is unique
 /// to the main key, has the same hash slot, and starts with the main key so that one ACL pattern covers both.
 [[nodiscard]] inline std::string helper_key(std::string_view main_key, std::string_view role) {
     return std::string{main_key}.append(":{").append(hash_tag(main_key)).append("}:").append(role);

@@ -14,8 +14,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The releases that Redis has not confirmed. Times are those of os::time_with_suspensions(). This class is
-/// thread-safe.
+/// A thread-safe list of the releases that Redis has not confirmed. Times are those of os::time_with_suspensions().
 class unconfirmed_releases {
 public:
     struct entry {

@@ -22,8 +22,7 @@ inline constexpr milliseconds block_overrun{100};
 void reject_integer_in_string(const reply& result);
 
 /// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
-/// never repeats a request that may have run, and keeps no state on the server from one to the next. All members are
-/// thread-safe.
+/// never repeats a request that may have run, and keeps no state on the server from one to the next.
 class session {
 public:
     /// An adapter is compiled with the application's hiredis.h, which need not be the one of the compiled library.

@@ -88,7 +88,7 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
         try {
             log_in();
         } catch (const error&) {
-            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write has
+            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write
             // failed.
             char byte = 0;
             ::SSL_peek(&session, &byte, 1);

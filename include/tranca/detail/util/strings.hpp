@@ -1,7 +1,5 @@
 #pragma once
 
-// String helpers that need neither fmt nor C++20.
-
 #include <algorithm>
 #include <initializer_list>
 #include <string>
