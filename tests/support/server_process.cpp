@@ -36,13 +36,13 @@ server_process::server_process(options settings) : settings_{std::move(settings)
     for (int attempt = 0; attempt < 20; ++attempt) {
         port_ = free_port();
         if (settings_.tls != nullptr) tls_port_ = free_port();
-        if (launch({}, readiness::serves)) return;
+        if (launch()) return;
         std::filesystem::remove(home_ / "redis.log");
     }
     throw std::runtime_error{"could not find a free port for redis-server"};
 }
 
-std::vector<std::string> server_process::command_line(const std::vector<std::string>& more) const {
+std::vector<std::string> server_process::command_line() const {
     std::vector<std::string> words{chosen_server(),
                                    "--port",
                                    std::to_string(port_),
@@ -71,13 +71,12 @@ std::vector<std::string> server_process::command_line(const std::vector<std::str
     }
     if (!settings_.password.empty()) add({"--requirepass", settings_.password});
     add(settings_.arguments);
-    add(more);
     return words;
 }
 
-bool server_process::launch(const std::vector<std::string>& more, readiness until) {
-    process_ = process::start(command_line(more), {.output = home_ / "redis.log", .directory = home_.path()});
-    const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready(until) || !process_.running(); });
+bool server_process::launch() {
+    process_ = process::start(command_line(), {.output = home_ / "redis.log", .directory = home_.path()});
+    const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready() || !process_.running(); });
     if (settled && process_.running()) return true;
     const std::string output = log();
     process_.sigkill();
@@ -85,14 +84,15 @@ bool server_process::launch(const std::vector<std::string>& more, readiness unti
     throw std::runtime_error{"redis-server did not start; its log:\n" + output};
 }
 
-bool server_process::ready(readiness until) const {
+bool server_process::ready() const {
     const auto output = ping_reply(unix_socket());
-    return !output.empty() && (until == readiness::replies || !output.starts_with("-LOADING"));
+    return !output.empty() && !output.starts_with("-LOADING");
 }
 
-void server_process::start_again(const std::vector<std::string>& more, readiness until) {
+void server_process::start_again() {
     process_.sigkill();
-    if (!launch(more, until))
+    const bool is_listening = launch();
+    if (!is_listening)
         throw std::runtime_error{"port " + std::to_string(port_) + " was taken while the server was down"};
 }
 

@@ -24,8 +24,6 @@ struct redis_server_options {
     bool tls_client_certificate{false};    // Requires a client certificate on the TLS port.
 };
 
-enum class readiness { serves, replies };  // With `replies`, a server that is still loading counts as ready.
-
 class server_process {
 public:
     using options = redis_server_options;
@@ -38,11 +36,11 @@ public:
     [[nodiscard]] std::uint16_t port() const { return port_; }
     [[nodiscard]] bool has_ipv6() const;  // Returns false if the machine has no IPv6 loopback address.
 
-    // Process control. start_again() reuses the port and directory, and applies `more` arguments to that run only.
+    // Process control. start_again() reuses the port and directory.
     void freeze() { process_.freeze(); }
     void resume() { process_.resume(); }
     void sigkill() { process_.sigkill(); }
-    void start_again(const std::vector<std::string>& more = {}, readiness until = readiness::serves);
+    void start_again();
     void restart() { sigkill(), start_again(); }
     [[nodiscard]] bool running() { return process_.running(); }
     [[nodiscard]] std::filesystem::path directory() const { return home_.path(); }
@@ -53,9 +51,9 @@ protected:
     options settings_;
 
 private:
-    bool launch(const std::vector<std::string>& more, readiness until);  // Returns false if a port is in use.
-    [[nodiscard]] std::vector<std::string> command_line(const std::vector<std::string>& more) const;
-    [[nodiscard]] bool ready(readiness until) const;
+    bool launch();  // Returns false if a port is in use.
+    [[nodiscard]] std::vector<std::string> command_line() const;
+    [[nodiscard]] bool ready() const;
 
     temporary_directory home_;
     std::uint16_t port_{0};

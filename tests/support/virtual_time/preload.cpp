@@ -1,5 +1,5 @@
 // The library that the virtual_time launcher loads into every process with LD_PRELOAD. It replaces the functions of
-// the C library that read a clock or wait with a timeout, as far as the tests, libstdc++, Asio and Redis use them.
+// the C library that read a clock or wait with a timeout, as far as the tests, libstdc++ and Redis use them.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <linux/futex.h>
