@@ -157,7 +157,6 @@ private:
     pid_t pid_;
 };
 
-// Scenario 1.
 std::string crash_while_holding(connection& redis, const acquirable& a, const acquirable& b) {
     const auto work = [&] {
         const auto held = a.acquire();
@@ -178,7 +177,6 @@ void crash_after_first_write(connection& redis, const acquirable& a) {
     stopped_process{redis, work}.crash();
 }
 
-// Scenario 2.
 std::string crash_after_first_command(connection& redis, const acquirable& a) {
     crash_after_first_write(redis, a);
     const auto ttl = redis.command("PTTL", "lock:demo").integer();
@@ -213,7 +211,6 @@ private:
         static_cast<state*>(::mmap(nullptr, sizeof(state), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
 };
 
-// Scenarios 3 and 11.
 std::string pause_before_writing(connection& redis, const auto& a, const auto& b) {
     const storage ledger;
     const auto work = [&] {
@@ -228,7 +225,7 @@ std::string pause_before_writing(connection& redis, const auto& a, const auto& b
     return ledger.value() == 'A' ? "FAILS A overwrites the value of B" : "ok    the fencing token of A is rejected";
 }
 
-// Scenario 3, for a value in the same Redis as the lock.
+// The value is in the same Redis as the lock.
 std::string pause_before_committing(connection& redis, const px_lock& a, const px_lock& b) {
     const auto work = [&] {
         auto held = a.acquire();
@@ -254,7 +251,7 @@ void meet(std::atomic<int>& arrivals, std::chrono::milliseconds patience) {
         std::this_thread::sleep_for(1ms);
 }
 
-// Scenario 4. A and B are threads, and neither is paused. Between its read and its write, each of them gives the other
+// A and B are threads, and neither is paused. Between its read and its write, each of them gives the other
 // up to `patience` to read too.
 std::string transfer_both_ways(connection& redis, std::chrono::milliseconds patience, const auto& lock_both) {
     redis.command("MSET", "alice", 100, "bob", 100);
@@ -289,7 +286,7 @@ std::string transfer_under_multi_lock(connection& redis) {
     });
 }
 
-// Scenario 5. A takes each account before it has released the other.
+// A takes each account before it has released the other.
 std::string overlap_single_locks(connection& redis, const acquirable& lock_of_b) {
     guard held_by_a;
     for (int turn = 0; turn < 100; ++turn) {
@@ -299,7 +296,7 @@ std::string overlap_single_locks(connection& redis, const acquirable& lock_of_b)
     return "FAILS B never finds both accounts free";
 }
 
-// Scenario 6. B is a thread with its own connection. A poll rarely hits the moment between a release and the next
+// B is a thread with its own connection. A poll rarely hits the moment between a release and the next
 // acquire, and `gate` rules that out, so that the result does not depend on luck.
 template <class Lock>
 std::string reacquire_at_once(const temporary_redis& server) {
@@ -337,7 +334,7 @@ std::string count_holders(bool a, bool b) {
     return a && b ? "FAILS 2 holders of 1 permit" : "ok    1 holder";
 }
 
-// Scenarios 7 and 10. Both clocks stand still, so a busy machine cannot change their difference.
+// Both clocks stand still, so a busy machine cannot change their difference.
 template <class Semaphore>
 std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
     const auto now = system_clock::now();
@@ -346,7 +343,7 @@ std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
     return count_holders(!!a, !!b);
 }
 
-// Scenario 10. An atomic_semaphore reads only the clock of the server.
+// An atomic_semaphore reads only the clock of the server.
 std::string server_clock(connection& redis) {
     const atomic_semaphore permits{redis, "demo", 1, {long_ttl}};
     const auto a = permits.try_acquire();
@@ -354,7 +351,7 @@ std::string server_clock(connection& redis) {
     return count_holders(!!a, !!b);
 }
 
-// Scenario 8. `enter_a` stops the process in the middle of its acquire.
+// `enter_a` stops the process in the middle of its acquire.
 std::string pause_while_entering(connection& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
     const auto held = b.try_acquire();
@@ -362,7 +359,6 @@ std::string pause_while_entering(connection& redis, const auto& enter_a, const a
     return count_holders(a_got_in, !!held);
 }
 
-// Scenario 9.
 std::string crash_while_entering(connection& redis, const acquirable& permits) {
     crash_after_first_write(redis, permits);
     return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
@@ -387,7 +383,7 @@ std::string try_while_held(const guard& held_by_a, const acquirable& b) {
     return held_by_b ? "FAILS 2 holders of 1 lock" : "ok    1 holder";
 }
 
-// Scenario 12. From here on, only servers fail, so A and B are both in this process.
+// From here on, only servers fail, so A and B are both in this process.
 std::string fail_over_to_replica() {
     const int port = unused_port();
     temporary_redis master{port};
@@ -412,7 +408,7 @@ redlock redlock_on(const connection& first, const connection& second, const conn
     return {quorum{{first, second, third}}, "demo", {long_ttl}};
 }
 
-// Scenario 12. The masters of a quorum have no replicas.
+// The masters of a quorum have no replicas.
 std::string crash_one_of_three() {
     temporary_redis first, second, third;
     const auto held = redlock_on(first.connect(), second.connect(), third.connect()).acquire();
@@ -422,7 +418,7 @@ std::string crash_one_of_three() {
 
 enum class restart { immediately, after_ttl };
 
-// Scenario 13. A cannot reach the third master, and B tries before the TTL has passed.
+// A cannot reach the third master, and B tries before the TTL has passed.
 std::string crash_in_bare_majority(restart when) {
     temporary_redis first, second, third;
     const connection unreachable{{.unix_socket = "/nonexistent/redis.sock"}};
