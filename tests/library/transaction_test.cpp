@@ -81,14 +81,15 @@ TYPED_TEST(GuardTransaction, RejectsUnsupportedCommandsBeforeSending) {
     std::vector<std::string_view> longest(7'900, "RPUSH");
     auto too_long = longest;
     too_long.push_back("x");
-    for (const auto& bad : command_list{{},
-                                        {"select", "1"},
-                                        {"MULTI"},
-                                        {"XREAD", "BLOCK", "0", "STREAMS", "b", "$"},
-                                        {"XREADGROUP", "GROUP", "streams", "c", "BLOCK", "0", "STREAMS", "b", ">"},
-                                        {"BLPOP", "b", "0"},
-                                        {"EVAL", "", "0"},
-                                        too_long})
+    for (const auto& bad :
+         command_list{{},
+                      {"select", "1"},
+                      {"MULTI"},
+                      {"XREAD", "BLOCK", "0", "STREAMS", "b", "$"},
+                      {"XREADGROUP", "NOACK", "GROUP", "streams", "c", "BLOCK", "0", "STREAMS", "b", ">"},
+                      {"BLPOP", "b", "0"},
+                      {"EVAL", "", "0"},
+                      too_long})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->commit({{"INCR", "a"}, bad}); }));
     EXPECT_TRUE(fails_with(errc::invalid_argument, lock_key, [&] { return this->commit({}); }));
     EXPECT_THAT(this->proxy.commands(), IsEmpty());

@@ -39,8 +39,11 @@ namespace detail {
 
 /// Finds an option of XREAD or XREADGROUP, and skips the names of the group and the consumer.
 [[nodiscard]] inline std::size_t index_after_option(const command_words& read, std::string_view option) noexcept {
-    const bool begins_with_group = read.size() > 1 && is_one_of(read[1], {"GROUP"});
-    return index_after(read, begins_with_group ? 4 : 1, {option});
+    for (std::size_t i = 1; i < read.size(); ++i) {
+        if (is_one_of(read[i], {option})) return i + 1;
+        if (is_one_of(read[i], {"GROUP"})) i += 2;
+    }
+    return read.size();
 }
 
 /// Returns whether a command may wait on the server for something to happen.
