@@ -94,7 +94,7 @@ public:
     /// @throws error as acquirable::try_acquire_until() does.
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> deadline) {
-        return state_->try_lock({deadline, detail::never_stop{}});
+        return state_->try_lock_until({deadline, detail::never_stop{}});
     }
 
     /// Releases the lock, which the caller must hold, as the destructor of a guard does, so a failure or a lost

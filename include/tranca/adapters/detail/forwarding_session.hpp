@@ -83,8 +83,8 @@ private:
             reply result = run_(words, routing_key_of(words));
             last_reply_ = os::time_with_suspensions();
             return result;
-        } catch (const error&) {
-            throw;
+        } catch (const error& failure) {
+            throw error{failure};  // As a subclass such as lease_lost, it would seem to be about the caller's lock.
         } catch (const std::exception& failure) {
             // Some clients throw the text of an error reply. Anything else is probably a broken connection.
             const std::string_view message = failure.what();

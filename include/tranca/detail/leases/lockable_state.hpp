@@ -25,7 +25,7 @@ public:
     static void dispose(lockable_state* state, const void* adapter) noexcept;
 
     /// The wait for a turn counts as part of the acquire in its events.
-    [[nodiscard]] bool try_lock(const wait_limit& limit);
+    [[nodiscard]] bool try_lock_until(const wait_limit& limit);
 
     /// Releases the lock if it is held, and lets the next thread take its turn.
     void end_turn() noexcept;

@@ -38,7 +38,7 @@ TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* ad
     else delete state;
 }
 
-TRANCA_INLINE bool lockable_state::try_lock(const wait_limit& limit) {
+TRANCA_INLINE bool lockable_state::try_lock_until(const wait_limit& limit) {
     enum class progress { waiting_for_turn, acquiring, holding };
     auto reached = progress::waiting_for_turn;
     const scope_exit give_up{[&] {

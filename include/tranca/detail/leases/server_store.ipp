@@ -111,8 +111,9 @@ return {replies, deleted == lock_count and 1 or 0}
         throw hiredis::to_error(answer.text(), may_follow_execution(answer.text()) ? effect::in_doubt : effect::none);
     });
     if (result.is_nil()) return std::nullopt;
-    if (result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
-    return commit_outcome{result[0], result[1].native_handle().integer == 1};
+    const bool is_pair = result.size() == 2 && result[1].native_handle().type == REDIS_REPLY_INTEGER;
+    if (!is_pair) throw error(errc::protocol, "expected a pair", effect::in_doubt);
+    return commit_outcome{result[0], result[1].integer() == 1};
 }
 
 }  // namespace detail

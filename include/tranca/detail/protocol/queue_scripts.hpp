@@ -6,6 +6,8 @@
 // A *ticket* is the place of one wait in that queue, and begins with "r" for a reader or "w" for a writer. One sorted
 // set scores the tickets by the start of their wait, and a second one by their last claim. A ticket expires 1.5 s after
 // that claim, so those of dead processes expire together.
+//
+// These scripts and the readers' avoid options such as ZADD LT, so that the tests run on the Redis 6.0 of Ubuntu 22.04.
 
 #include <string_view>
 

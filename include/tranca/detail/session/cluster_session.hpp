@@ -137,8 +137,7 @@ private:
             ask_in_turn(seeds_, map != nullptr, ask);
         } catch (const error&) {
             if (!map) throw;
-            const auto last_known = map;
-            ask_in_turn(last_known->members, /*has_route=*/true, ask);
+            ask_in_turn(map->members, /*has_route=*/true, ask);
         }
     }
 

@@ -47,12 +47,12 @@ inline void throw_if_rejected(const SSL& session, const std::string& server) {
 [[nodiscard]] inline bool finish_handshake(SSL& session, os::socket_handle socket, clock::time_point deadline,
                                            const std::string& server) {
     for (;;) {
-        const auto time_left = poll_timeout_until(deadline);
+        const bool is_overdue = clock::now() >= deadline;
         const int state = ::SSL_get_error(&session, ::SSL_connect(&session));
         if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_WANT_WRITE) return state == SSL_ERROR_NONE;
-        if (time_left == milliseconds::zero())
+        if (is_overdue)
             openssl::fail(server, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
-        os::wait_until_ready(socket, state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, time_left);
+        os::wait_until_ready(socket, state == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, poll_timeout_until(deadline));
     }
 }
 

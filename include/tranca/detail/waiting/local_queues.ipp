@@ -81,7 +81,7 @@ TRANCA_INLINE bool local_waiter::wait_until_due(clock::time_point deadline) {
     std::unique_lock lock{mutex_};
     for (auto now = clock::now(); now < deadline; now = clock::now()) {
         const auto next_check = policy_.attempt_or_postpone(*self_, now);
-        if (next_check == queue_policy::attempt_begun) return true;
+        if (!next_check) return true;  // The attempt has begun.
         self_->changed.wait_until(lock, (std::min)(*next_check, deadline));
     }
     return false;
