@@ -101,7 +101,11 @@ TEST(SentinelFailover, CarriesALeaseOverFromAKilledMaster) {
     EXPECT_EQ(successor.command({"GET", "done"}), "1");
 }
 
+// This version is not supported, but tests/run uses it on Ubuntu 22.04.
+bool is_redis_6_0() { return redis_server{}.raw().info("redis_version").starts_with("6.0."); }
+
 TEST(SentinelFailover, LeavesALiveMasterWithTheDocumentedAcl) {
+    if (is_redis_6_0()) GTEST_SKIP() << "a sentinel of Redis 6.0 has no ACLs";
     sentinel_set set{{.server_password = "admin", .sentinel_password = "other"}};
     for (std::size_t i = 0; i < sentinel_set::size; ++i) {
         set.server(i).checked_command(documented_user("first", {"| `px_lock`", "- On the servers"}));
@@ -269,6 +273,7 @@ TEST_F(RealCluster, ExplainsHashTagsAndItsScheme) {
 }
 
 TEST_F(RealCluster, KeepsALockThroughAMigrationWithTheDocumentedAcl) {
+    if (is_redis_6_0()) GTEST_SKIP() << "Redis 6.0 does not count its error replies";
     for (std::size_t i = 0; i < cluster_set::size; ++i)
         set.server(i).checked_command(documented_user("secret", {"| `px_lock`", "- On the nodes"}));
     const px_lock lock{connection{set.url("app:secret@") + "?check_every=600s"}, name};
@@ -286,6 +291,7 @@ TEST_F(RealCluster, KeepsALockThroughAMigrationWithTheDocumentedAcl) {
 }
 
 TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
+    if (is_redis_6_0()) GTEST_SKIP() << "Redis 6.0 does not count its error replies";
     const auto moved = name + "moved", left = name + "left";
     auto held = px_lock{redis, name}.acquire();
     redis.command({"MSET", moved, "0", left, "0"});
