@@ -67,7 +67,7 @@ endfunction()
 #
 #   tranca_run_in_shards(NAME TARGET [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_run_in_shards name target)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "REAL_TIME" "SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "REAL_TIME" "SHARDS" "ENVIRONMENT;PROPERTIES")
   set(command ${target})
   if(virtual_time_launcher AND NOT arg_REAL_TIME)
     set(command ${virtual_time_launcher} "$<TARGET_FILE:${target}>")
@@ -78,28 +78,29 @@ function(tranca_run_in_shards name target)
   endif()
   math(EXPR last "${arg_SHARDS} - 1")
   foreach(shard RANGE ${last})
-    set(environment ${TRANCA_TEST_ENVIRONMENT} GTEST_TOTAL_SHARDS=${arg_SHARDS} GTEST_SHARD_INDEX=${shard}
+    set(environment ${TRANCA_TEST_ENVIRONMENT} ${arg_ENVIRONMENT}
+                    GTEST_TOTAL_SHARDS=${arg_SHARDS} GTEST_SHARD_INDEX=${shard}
                     "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}_${shard}.xml")
     tranca_add_check(${name}_${shard} ${command})
     set_tests_properties(${name}_${shard} PROPERTIES ENVIRONMENT "${environment}" ${arg_PROPERTIES})
   endforeach()
 endfunction()
 
-# Runs each of the sources that end in _test.cpp as a CTest test, such as library.contract.outage_test.
+# Runs each of the sources that end in _test.cpp as a CTest test, such as library.contract.outage_test_0. The property
+# TRANCA_SHARDS splits a long one, whose shards then start first.
 function(tranca_run_by_file target)
   foreach(source IN LISTS ARGN)
+    get_property(shards SOURCE "${source}" PROPERTY TRANCA_SHARDS)
+    set(splitting "")
+    if(shards)
+      set(splitting SHARDS ${shards} PROPERTIES COST 1000)
+    endif()
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY "${PROJECT_SOURCE_DIR}/tests")
     if(source MATCHES "^(.*_test)[.]cpp$")
       string(REPLACE / . name "${CMAKE_MATCH_1}")
-      set(environment ${TRANCA_TEST_ENVIRONMENT} "TRANCA_TEST_FILE=${source}"
-                      "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}.xml")
-      tranca_add_check(${name} ${virtual_time_launcher} ${CMAKE_CROSSCOMPILING_EMULATOR} "$<TARGET_FILE:${target}>")
-      set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}")
+      tranca_run_in_shards(${name} ${target} ENVIRONMENT "TRANCA_TEST_FILE=${source}" ${splitting})
     endif()
   endforeach()
-  if(virtual_time_launcher)
-    add_dependencies(${target} virtual_time)
-  endif()
 endfunction()
 
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.

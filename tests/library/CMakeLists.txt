@@ -1,7 +1,7 @@
 # The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
 tranca_add_tests(library_test *_test.cpp BY_FILE)
+set_source_files_properties(contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
-set_tests_properties(library.contract.recovery_test PROPERTIES COST 1000) # The longest test starts first.
 
 # The library is also tested on machines without fmt, which only tranca/fmt.hpp needs.
 if(NOT TARGET fmt::fmt)
@@ -11,7 +11,7 @@ if(TARGET fmt::fmt)
   target_link_libraries(library_test PRIVATE fmt::fmt)
 else()
   set_source_files_properties(fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
-  set_tests_properties(library.fmt_test PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
+  set_tests_properties(library.fmt_test_0 PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
 endif()
 
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
