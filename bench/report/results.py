@@ -100,3 +100,8 @@ def origin(context):
     version, date = context.get("tranca_version", "(unknown version)"), context["date"][:10]
     cores = f"{context['num_cpus']} cores{' kept awake' if 'steady' in context else ''}"
     return f"tranca {version}, measured on {date} with {cores} and {context['server']}"
+
+
+def marked(text, measurements, relative_spread=0):
+    is_unreliable = any(metrics.is_disturbed for metrics in measurements) or relative_spread > MAX_SPREAD
+    return text + (" *" if is_unreliable else "")
