@@ -31,7 +31,8 @@ class read_lock;
 /// write_to_storage("stock");
 /// @endcode
 ///
-/// A pause can still begin after require(). Only fence() and commit() cover that, and they need a renewing_guard.
+/// The lease can still expire between require() and the write. To reject such a write, use a renewing_guard with
+/// fence() or commit().
 ///
 /// Threads may share an object of this class. They take turns in FIFO order before they contact Redis, so a holder
 /// whose lease has ended never releases that of another thread. During an outage, they therefore also fail one after

@@ -22,7 +22,7 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// try_acquire() never passes the queue, and a wait that is shorter than the queue never succeeds. At most a quarter of
-/// a connection's contexts block, and such a wait notices its stop token within 150 ms. Other waiters poll, as do all
+/// a connection's contexts block, and such a wait checks its stop token every 150 ms. Other waiters poll, as do all
 /// that use the application's own context, pool or client.
 ///
 /// The threads of a connection take their tickets one after another, each dated back to the start of its wait. If holds

@@ -1,7 +1,8 @@
 // Fuzzes the URL parser, which must either return a usable address or reject the URL, and never reveal the password.
 #include <string>
 
-#include <tranca/detail/protocol/url.hpp>
+#include <tranca/detail/util/strings.hpp>
+#include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
 #include "fuzz.hpp"

@@ -18,7 +18,7 @@ TRANCA_INLINE lease_terms::lease_terms(milliseconds full_ttl, std::optional<time
     if (margin) require_not_negative(*margin, "margin");
     if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
 
-    // The server counts whole milliseconds, and since Redis 7.2 it may remove a key when its last one starts.
+    // The server counts whole milliseconds, and since Redis 7.2 it may remove a key as its last millisecond starts.
     constexpr milliseconds expiry_precision{1};
     const auto clock_drift = clock::duration{ttl} / 1'000;
     const auto safety_margin = margin ? clock::duration{*margin} : clock::duration{ttl} / 10;

@@ -71,8 +71,8 @@ namespace detail {
     // clang-format on
 }
 
-/// Returns the keys of a command. Unlisted ones, such as a module's or BLPOP, are assumed to have only one, which comes
-/// first.
+/// Returns the keys of a command. A command that is not listed here, such as a module's or BLPOP, is assumed to start
+/// with its only key.
 [[nodiscard]] inline command_words keys_of(const command_words& command) {
     const auto name = command.front();
     const auto all = command.size();

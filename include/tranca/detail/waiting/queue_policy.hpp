@@ -62,7 +62,7 @@ public:
         self.next_poll = now + pause;
     }
 
-    /// The time at which a thread has to ask again, or `attempt_begun`.
+    /// The time at which a thread has to check again, or `attempt_begun`.
     using decision = std::optional<clock::time_point>;
     static constexpr decision attempt_begun = std::nullopt;
 
@@ -176,7 +176,7 @@ private:
         return attempt_begun;
     }
 
-    // An attempt that is expected to succeed begins at once. Any other is a *poll*, and those are rationed.
+    // An attempt that is expected to succeed begins at once. Any other is a *poll*, and those are rate-limited.
     [[nodiscard]] decision attempt_or_poll(waiter& self, clock::time_point now) noexcept {
         if (self.line->vacancies == 0) return poll_or_postpone(self, now);
         begin_attempt(self, now);
