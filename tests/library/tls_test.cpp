@@ -284,6 +284,7 @@ TEST_F(Tls, WorksOnTheContextsOfAFactoryOrPool) {
 }
 
 TEST_F(Tls, NoticesBeforeACommitThatAProxyHasEndedTlsButKeptItsSocketOpen) {
+    if (server.raw().info("redis_version").starts_with("6.")) GTEST_SKIP() << "Redis 6 sends no close_notify";
     tcp_proxy proxy{server.tls()};
     proxy.hide_closes();
     const auto open = opener_for(proxy.where());
