@@ -57,7 +57,8 @@ public:
 
     /// Throws if the failure ends the wait.
     void on_failure(const error& failure) {
-        local_.on_failure();
+        if (is_migration(failure)) local_.on_busy();  // Joins the queue, without which the thread cannot pause.
+        else local_.on_failure();
         policy_.on_failure(failure);
     }
 

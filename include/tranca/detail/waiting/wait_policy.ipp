@@ -13,6 +13,7 @@ TRANCA_INLINE void wait_policy::on_failure(const error& failure) {
     const auto combined = with_effect(failure, is_in_doubt ? effect::in_doubt : effect::none);
     const bool stays_broken = !can_reconnect_ && remedy_for(failure.reason()) == remedy::reconnect;
     const bool may_wait_for_itself = is_in_doubt && !has_ttl_;
+    if (is_migration(failure)) was_busy_ = true;
     if (!was_busy_ || !failure.temporary() || stays_broken || may_wait_for_itself) throw error{combined};
 
     if (outage_) outage_->failure = combined;
