@@ -174,8 +174,8 @@ private:
     friend class detail::server_store;
 
     template <class Request>
-    std::invoke_result_t<Request> run(const Request& request) const {
-        return detail::recovery{*state_->redis, state_->failures, detail::operation::application_command}.run(request);
+    std::invoke_result_t<Request> run(detail::operation kind, const Request& request) const {
+        return detail::recovery{*state_->redis, state_->failures, kind}.run(request);
     }
 
     std::shared_ptr<detail::connection_state> state_;

@@ -44,7 +44,6 @@ TEST(ConnectionOptions, InAnUnusableUrlAreRejectedWithoutThePassword) {
     };
     expect_rejection("redis-sentinel://:s3cret@a,b", "name of the master");
     expect_rejection("redis-sentinel://:s3cret@a/m?sentinel_user=watch", "needs a password");
-    expect_rejection("redis-cluster://:s3cret@a/1", "only database 0");
     expect_rejection("redis-cluster://a?sentinel_password=s3cret", "need sentinels");
     expect_rejection("redis://a?sentinel_password=s3cret", "need sentinels");
     expect_rejection("redis://:s3cret@a?check_every=5", "check_every");

@@ -18,7 +18,8 @@ using next_step = recovery_policy::step;
 }
 
 TEST(RecoveryPolicy, RetriesOnceAfterAStaleConnection) {
-    for (const auto reason : {errc::connection_lost, errc::read_only, errc::master_down, errc::timeout}) {
+    for (const auto reason :
+         {errc::connection_lost, errc::read_only, errc::master_down, errc::cluster_down, errc::timeout}) {
         recovery_policy policy{operation::repeatable, true, false};
         EXPECT_EQ(policy.on_failure(doubtful(reason), 0s),
                   reason == errc::timeout ? next_step::repeat : next_step::reconnect);
@@ -62,6 +63,15 @@ TEST(RecoveryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 999ms), next_step::pause);
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 1s), next_step::give_up);
     EXPECT_EQ(first_step(operation::application_command, unsent(errc::read_only)), next_step::give_up);
+}
+
+TEST(WaitPolicy, GoesOnDuringAMigrationAndKeepsAnEarlierDoubt) {
+    wait_policy policy{{1ms, 50ms}, true, true};
+    policy.on_failure(unsent(errc::try_again));
+    policy.on_failure(doubtful(errc::timeout));
+    policy.on_failure(unsent(errc::try_again));
+    EXPECT_NE(policy.next_pause(1s, 1s), std::nullopt);
+    EXPECT_TRUE(error_of([&] { return policy.next_pause(2s, 0s); }).in_doubt());
 }
 
 TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
@@ -120,31 +130,34 @@ TEST(PublishedLease, StaysEndedIfARenewalIsAnsweredTooLate) {
 }
 
 TEST(UnconfirmedReleases, AreBoundedAndEndWithTheirTtl) {
+    const key_filter any = [](std::string_view) { return true; };
     unconfirmed_releases releases;
     for (std::size_t i = 0; i <= unconfirmed_releases::max_size; ++i)
-        releases.add({{"old"}, 10s}, 0s);
-    while (const auto next = releases.next(0s))
+        releases.add({"old", {"EVAL"}, 10s}, 0s);
+    while (const auto next = releases.next(any, 0s))
         releases.remove(next);
     EXPECT_EQ(releases.finished_count(), unconfirmed_releases::max_size);
 
-    releases.add({{"brief"}, 10s}, 0s);
-    releases.add({{"lasting"}, 20s}, 0s);
-    EXPECT_EQ(releases.next(0s)->command.front(), "brief");
-    EXPECT_EQ(releases.next(0s)->command.front(), "lasting");
-    EXPECT_EQ(releases.next(10s)->command.front(), "lasting");
-    EXPECT_EQ(releases.next(20s), nullptr);
+    releases.add({"brief", {"EVAL"}, 10s}, 0s);
+    releases.add({"lasting", {"EVAL"}, 20s}, 0s);
+    EXPECT_EQ(releases.next(any, 0s)->key, "brief");
+    EXPECT_EQ(releases.next(any, 0s)->key, "lasting");
+    EXPECT_EQ(releases.next(any, 10s)->key, "lasting");
+    EXPECT_EQ(releases.next(any, 20s), nullptr);
 }
 
-TEST(UnconfirmedReleases, PauseOnlyAfterTwoSlowFailuresInARow) {
+TEST(UnconfirmedReleases, AreSweptByOneThreadWithAPauseAfterTwoSlowFailures) {
     unconfirmed_releases releases;
-    releases.add({{"on a hung shard"}, 1h}, 0s);
-    releases.on_failure(0s, 2s);
-    releases.on_failure(1s, 3s);  // Another thread has met the same fault.
-    releases.on_failure(3s, 3s);
-    EXPECT_NE(releases.next(3s), nullptr);
-    releases.on_failure(3s, 5s);
-    EXPECT_EQ(releases.next(24s), nullptr);
-    EXPECT_NE(releases.next(25s), nullptr);
+    releases.add({"on a hung shard", {"EVAL"}, 1h}, 0s);
+    EXPECT_TRUE(releases.try_begin_sweep(0s));
+    EXPECT_FALSE(releases.try_begin_sweep(1s));
+    releases.end_sweep(2s, 2s);
+    EXPECT_TRUE(releases.try_begin_sweep(2s));
+    releases.end_sweep(1ms, 3s);
+    EXPECT_TRUE(releases.try_begin_sweep(3s));
+    releases.end_sweep(2s, 5s);
+    EXPECT_FALSE(releases.try_begin_sweep(24s));
+    EXPECT_TRUE(releases.try_begin_sweep(25s));
 }
 
 }  // namespace

@@ -63,6 +63,44 @@ TEST(Topology, IsRejectedByAQuorum) {
     }
 }
 
+// A proxy hides its shards, and one of them never answers for the key "lock:hung".
+TEST(ShardingProxy, DelaysOneCallerAtATimeAndRarelyForAHungShard) {
+    const fake_server proxy{[](const seen_command& command) {
+        if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
+        return fake_reply{command.text().find("lock:hung") == std::string::npos ? ":1\r\n" : ""};
+    }};
+    const connection redis{proxy.url() + "?command_timeout=500ms"};
+    const px_lock healthy{redis, "healthy"}, hung{redis, "hung", {1min}};
+    healthy.acquire().release();
+    std::array guards{hung.acquire(), hung.acquire(), hung.acquire()};
+    for (auto& each : guards)
+        EXPECT_EQ(each.release(), release_result::unknown);
+
+    const auto earlier = proxy.commands(matching_regex("lock:hung"));
+    const deadline end{3s};
+    run_on_threads(4, [&] {
+        for (; !end.expired(); std::this_thread::sleep_for(50ms))
+            EXPECT_TRUE(healthy.extend("token"));
+    });
+    EXPECT_EQ(proxy.commands(matching_regex("lock:hung")) - earlier, 2U);
+}
+
+using FailedRelease = library_fixture;
+
+TEST_F(FailedRelease, DoesNotKeepItsLockBusyWhileAnotherThreadSweeps) {
+    const px_lock lock{proxied, "thing"};
+    std::array guards{px_lock{proxied, "first"}.acquire(), lock.acquire()};
+    auto outage = disk_error(server);
+    for (auto& each : guards)
+        EXPECT_EQ(each.release(), release_result::unknown);
+    outage.end();
+    proxy.hold(matching_regex("lock:first"));
+    const joining_thread sweeper{[&] { px_lock{proxied, "other"}.acquire().release(); }};
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_TRUE(lock.try_acquire());
+    proxy.forward_held();
+}
+
 using RealSentinels = sentinel_fixture;
 
 TEST_F(RealSentinels, ServeEveryPrimitive) {
@@ -134,7 +172,7 @@ TEST(SentinelFailover, LeavesALiveMasterWithTheDocumentedAcl) {
 
 class FakeSentinels : public ::testing::Test {
 protected:
-    [[nodiscard]] static responder naming(const fake_server& master, int epoch, milliseconds delay = 0ms) {
+    [[nodiscard]] static responder naming(const auto& master, int epoch, milliseconds delay = 0ms) {
         return [port = master.where().port, epoch, delay](const seen_command& command) {
             if (command.arguments.back() != "name") return fake_reply{"+PONG\r\n"};
             if (command.arguments[1] != "MASTER")
@@ -227,6 +265,150 @@ TEST_F(FakeSentinels, AreSkippedIfTheirAnswerIsMalformed) {
         first.reply_with(always(odd));
         redis = connection{url};
         EXPECT_EQ(reached(), "old") << odd;
+    }
+}
+
+TEST_F(FakeSentinels, BehindOneAddressCannotLeadAwayFromAWorkingMaster) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name?command_timeout=1s"};
+    first.reply_with(naming(new_master, 2));
+    EXPECT_EQ(reached(), "new");
+    first.reply_with(naming(new_master, 0));
+    EXPECT_EQ(reached_after_check(), "new");
+    first.reply_with(naming(old_master, 1));
+    EXPECT_EQ(reached_after_check(), "new");
+
+    for (const auto& trouble : {always(""), always("", ending::reset), always_error("ERR max number of clients")}) {
+        new_master.reply_with(trouble);
+        EXPECT_THROW(static_cast<void>(reached_after_check()), error);
+    }
+    EXPECT_EQ(old_master.connections_seen(), 0U);
+}
+
+TEST_F(FakeSentinels, BehindOneAddressMayStartAnewOnceTheMasterIsGone) {
+    std::optional<fake_server> doomed{serving("doomed")};
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    first.reply_with(naming(*doomed, 3));
+    EXPECT_EQ(reached(), "doomed");
+    doomed.reset();
+    first.reply_with(naming(new_master, 2));
+    EXPECT_EQ(reached(), "new");
+
+    new_master.reply_with(serving("new", "*1\r\n+slave\r\n"));
+    first.reply_with(naming(old_master, 1));
+    EXPECT_EQ(reached_after_check(), "old");
+}
+
+TEST_F(FakeSentinels, AreAskedAtOnceIfTheMasterIsDemoted) {
+    const px_lock lock{connection{url + "?check_every=600s"}, "thing"};
+    old_master.reply_with([](const seen_command& command) {
+        if (command.text() == "ROLE") return fake_reply{"*1\r\n+master\r\n"};
+        return fake_reply{"-READONLY You can't write against a read only replica.\r\n"};
+    });
+    new_master.reply_with([](const seen_command& command) {
+        return fake_reply{command.text() == "ROLE" ? "*1\r\n+master\r\n" : ":1\r\n"};
+    });
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return lock.extend("token"); }));
+    std::this_thread::sleep_for(61s);
+    all_reply(naming(new_master, 2));
+    EXPECT_TRUE(lock.extend("token"));
+}
+
+TEST_F(FakeSentinels, AreNotAskedBecauseOfASlowCommand) {
+    redis = connection{url + "?check_every=600s&command_timeout=100ms"};
+    EXPECT_EQ(reached(), "old");
+    old_master.reply_with(always(""));
+    EXPECT_TRUE(fails_with(errc::timeout, old_master.where().text(), [&] { return reached(); }));
+    EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 1U);
+}
+
+TEST_F(FakeSentinels, AppearInTheErrorOfAFormerMasterIfTheyRejectTheLogin) {
+    const px_lock lock{redis, "thing"};
+    EXPECT_EQ(reached(), "old");
+    // The rejections are slow, so that the sentinels are resting when the master fails.
+    all_reply([](const seen_command&) { return fake_reply{"-WRONGPASS invalid\r\n", ending::keep_open, 100ms}; });
+    third.reply_with(always("", ending::reset));
+    EXPECT_EQ(reached_after_check(), "old");
+
+    for (const auto& trouble :
+         {always_error("READONLY You can't write against a replica."), always("", ending::reset)}) {
+        old_master.reply_with(trouble);
+        EXPECT_THAT(error_of([&] { return lock.try_acquire(); }).what(), HasSubstr("WRONGPASS"));
+        EXPECT_THAT(error_of([&] { return redis.command({"EVAL", "return 1", 0}); }).what(), HasSubstr("WRONGPASS"));
+    }
+    all_reply(naming(old_master, 1));
+    std::this_thread::sleep_for(10s);
+    EXPECT_THAT(error_of([&] { return reached(); }).what(), Not(HasSubstr("WRONGPASS")));
+}
+
+// The master behind the proxy fails, and the sentinels name another address of the same server. A commit that was sent
+// again would therefore show in the counter.
+class CommitInAFailover : public FakeSentinels {
+protected:
+    CommitInAFailover() { all_reply(naming(proxy, 1)); }
+
+    void fail_over() {
+        all_reply(naming(successor, 2));
+        proxy.refuse_connections();
+        proxy.reset_connections();
+    }
+
+    [[nodiscard]] std::optional<error> commit_and_fail_over_at(const command_match& step, direction flow) {
+        proxy.hold(step, flow);
+        auto result = std::async(std::launch::async, [&] { return thrown_by([&] { return commit(); }); });
+        EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+        fail_over();
+        return result.get();
+    }
+
+    void acquire() { held = px_lock{connection{url + "/1?check_every=600s"}, "thing"}.acquire(); }
+    reply commit() { return held.transaction({{"INCR", "count"}}); }  // Keeps the lock, so a second one would pass.
+
+    [[nodiscard]] std::string count() {
+        auto raw = server.raw();
+        raw.checked_command({"SELECT", "1"});
+        return raw.get("count").value_or("0");
+    }
+
+    redis_server& server{empty_server()};
+    tcp_proxy proxy{server.tcp()}, successor{server.tcp()};
+    guard held;
+};
+
+TEST_F(CommitInAFailover, GoesToTheSuccessorIfItCannotConnect) {
+    acquire();
+    fail_over();
+    commit();
+    EXPECT_EQ(count(), "1");
+}
+
+TEST_F(CommitInAFailover, GoesToTheSuccessorIfItsHandshakeIsCut) {
+    acquire();
+    proxy.reset_connections();
+    EXPECT_FALSE(commit_and_fail_over_at("SELECT", direction::to_client));
+    EXPECT_EQ(count(), "1");
+}
+
+TEST_F(CommitInAFailover, IsInDoubtIfItsRequestIsLost) {
+    acquire();
+    EXPECT_TRUE(commit_and_fail_over_at("EVAL", direction::to_server).value().in_doubt());
+    EXPECT_EQ(count(), "0");
+}
+
+TEST_F(CommitInAFailover, IsInDoubtIfItsReplyIsLost) {
+    acquire();
+    EXPECT_TRUE(commit_and_fail_over_at("EVAL", direction::to_client).value().in_doubt());
+    EXPECT_EQ(count(), "1");
+}
+
+TEST_F(CommitInAFailover, IsInDoubtIfItIsCutInTheMiddle) {
+    for (const auto& [flow, expected] : {std::pair{direction::to_server, "0"}, {direction::to_client, "1"}}) {
+        server.checked_command({"FLUSHALL"});
+        all_reply(naming(proxy, 1));
+        acquire();
+        all_reply(naming(successor, 2));
+        proxy.disconnect_after(5, flow);
+        EXPECT_TRUE(error_of([&] { return commit(); }).in_doubt());
+        EXPECT_EQ(count(), expected);
     }
 }
 
@@ -337,6 +519,33 @@ TEST_F(RealCluster, ServesAWaiterWhileOthersWaitForAHungShard) {
     to.resume();
 }
 
+TEST_F(RealCluster, RepeatsAFailedReleaseOnlyAfterAnAnswerFromItsShard) {
+    const connection seeded{"redis-cluster://" + from.tcp().text() + "?command_timeout=500ms"};
+    const auto hung = name_at(0), neighbor = name_at(0, 1);
+    auto held = px_lock{seeded, hung}.acquire();
+    auto outage = disk_error(to);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    outage.end();
+    to.freeze();
+    EXPECT_TRUE(takes_between(0ms, 400ms, [&] { px_lock{seeded, name}.acquire().release(); }));
+    to.resume();
+    px_lock{seeded, neighbor}.acquire().release();
+    EXPECT_EQ(to.command({"EXISTS", "lock:" + hung}), 0);
+}
+
+TEST_F(RealCluster, LetsAWaitOutlastAMigration) {
+    const fifo_lock lock{redis, name};
+    lock.acquire().release();  // Leaves one of the lock's keys, which splits them between the nodes.
+    set.begin_move(slot, from, to);
+    EXPECT_TRUE(fails_with(errc::try_again, [&] { return lock.try_acquire_for(100ms); }));
+    const auto migration = call_after(3s, [&] { set.end_move(slot, from, to); });
+    EXPECT_TRUE(lock.try_acquire_for(1min));
+}
+
+TEST_F(RealCluster, ExplainsThatItLacksADatabase) {
+    EXPECT_TRUE(fails_with(errc::server, "database 1", [&] { connection{set.url() + "/1"}.connect(); }));
+}
+
 TEST_F(RealCluster, CarriesALeaseOverFromItsOnlySeed) {
     const fenced_lock lock{connection{"redis-cluster://" + from.tcp().text()}, name, {5min}};
     auto held = lock.acquire();
@@ -412,6 +621,52 @@ TEST_F(FakeCluster, ReportsRedirectsThatLeadNowhere) {
     owner.reply_with(always_error("MOVED to " + other.where().text()));  // An application's script may say that.
     EXPECT_THROW(static_cast<void>(reached()), error);
     EXPECT_EQ(other.connections_seen(), 0U);
+}
+
+TEST_F(FakeCluster, SelectsTheDatabaseOnlyForRequests) {
+    connection{"redis-cluster://" + seed.where().text() + "/2"}.command({"GET", "key"});
+    EXPECT_EQ(owner.commands(matching_regex("SELECT 2")), 1U);
+    EXPECT_EQ(seed.commands("SELECT"), 0U);
+}
+
+TEST_F(FakeCluster, ReadsItsMapSoonAfterMoved) {
+    const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=10s"};
+    move_key_to_other();
+    patient.command({"GET", "moved"});
+    announce(seed, slots_at(other.where().port));
+    EXPECT_EQ(patient.command({"GET", "key"}).text(), "owner");
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(patient.command({"GET", "key"}).text(), "other");
+}
+
+TEST_F(FakeCluster, FollowsEachStoppedMasterHoweverRecentItsMapIs) {
+    const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=600s"};
+    for (int i = 0; i < 3; ++i) {
+        const fake_server master{always(':' + std::to_string(i) + "\r\n")};
+        announce(seed, slots_at(master.where().port));
+        EXPECT_EQ(patient.command({"INCR", "key"}).integer(), i);
+    }
+}
+
+TEST_F(FakeCluster, FollowsAMasterThatHasRestartedAsAReplica) {
+    const px_lock lock{connection{"redis-cluster://" + seed.where().text() + "?check_every=600s"}, "thing"};
+    owner.reply_with(always(":0\r\n"));
+    EXPECT_FALSE(lock.extend("token"));
+    owner.reply_with(always_error("CLUSTERDOWN The cluster is down"));
+    other.reply_with(always(":1\r\n"));
+    announce(seed, slots_at(other.where().port));
+    EXPECT_TRUE(lock.extend("token"));
+}
+
+TEST_F(FakeCluster, LimitsItsChecksWhileAShardIsDead) {
+    const auto dead = address::tcp(free_port());
+    announce(seed, slots_at(dead.port));
+    const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=600s"};
+    for (int i = 0; i < 10; ++i) {
+        EXPECT_TRUE(fails_with(errc::connect_failed, dead.text(), [&] { return patient.command({"GET", "key"}); }));
+        std::this_thread::sleep_for(200ms);
+    }
+    EXPECT_EQ(seed.commands(matching_regex("SLOTS")), 2U);
 }
 
 TEST_F(FakeCluster, BelievesItsSeedUnlessThatIsCutOff) {

@@ -69,10 +69,10 @@ TRANCA_INLINE void connection::connect() const { detail::hiredis::check_pong(pip
 TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) const {
     const auto words = detail::words_of(name_and_arguments);
     detail::require_stateless(words);
-    const auto request = [&] { return state_->redis->application_command(words); };
+    const bool is_script = detail::runs_a_script(words.front());
+    const auto kind = is_script ? detail::operation::application_script : detail::operation::application_command;
     try {
-        // A script may return TRYAGAIN itself, after it has written.
-        return detail::runs_a_script(words.front()) ? request() : run(request);
+        return run(kind, [&] { return state_->redis->application_command(words); });
     } catch (const error& failure) {
         throw detail::with_names_of({words}, failure);
     }
@@ -81,7 +81,7 @@ TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) con
 TRANCA_INLINE reply connection::transaction(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
     try {
-        return run([&] { return state_->redis->transaction(words); });
+        return run(detail::operation::application_command, [&] { return state_->redis->transaction(words); });
     } catch (const detail::failed_command& failure) {
         throw detail::with_name_of_failed(words, failure);
     } catch (const error& failure) {
@@ -92,7 +92,7 @@ TRANCA_INLINE reply connection::transaction(const command_list& commands) const 
 TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& commands) const {
     const auto words = detail::stateless_words_of(commands);
     try {
-        return run([&] { return state_->redis->pipeline(words); });
+        return run(detail::operation::application_command, [&] { return state_->redis->pipeline(words); });
     } catch (const error& failure) {
         throw detail::with_names_of(words, failure);
     }

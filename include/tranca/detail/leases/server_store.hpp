@@ -39,7 +39,7 @@ public:
     [[nodiscard]] bool send_extension(const std::string& owner) const;
 
     /// Begins a lock operation in the connection's recovery layer.
-    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, failures_, kind}; }
+    [[nodiscard]] recovery begin(operation kind) const noexcept { return {redis, failures_, kind, key}; }
 
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Requests>

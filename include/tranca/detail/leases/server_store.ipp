@@ -54,7 +54,7 @@ TRANCA_INLINE void server_store::release_later(const std::string& owner) const n
     try {
         const auto now = os::time_with_suspensions();
         const auto expiry = has_ttl() ? now + ttl() : (std::chrono::nanoseconds::max)();
-        failures_.releases.get().add({release_command(owner), expiry}, now);
+        failures_.releases.get().add({key, release_command(owner), expiry}, now);
     } catch (...) {
         // Without memory, the lock is left to expire.
     }

@@ -1,6 +1,9 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
+#include <optional>
+#include <string_view>
 
 #include <tranca/detail/recovery/recovery_policy.hpp>
 #include <tranca/detail/recovery/unconfirmed_releases.hpp>
@@ -22,8 +25,13 @@ struct recovery_state {
 /// Once Redis has answered a lock operation, it also repeats the releases that earlier failures have left unconfirmed.
 class recovery {
 public:
-    recovery(session& redis, recovery_state& shared, operation kind) noexcept
-        : redis_(redis), shared_(shared), kind_(kind), policy_(kind, redis.can_reconnect(), shared.has_timed_out) {}
+    /// `key` is that of the lock, and empty for the application's commands. It must outlive this object.
+    recovery(session& redis, recovery_state& shared, operation kind, std::string_view key = {}) noexcept
+        : redis_(redis),
+          shared_(shared),
+          kind_(kind),
+          key_(key),
+          policy_(kind, redis.can_reconnect(), shared.has_timed_out) {}
 
     /// Calls `requests` until it succeeds or the policy gives up.
     template <class Requests>
@@ -35,10 +43,7 @@ public:
                 return result;
             } catch (const error& failure) {
                 const bool may_retry = on_failure(failure);
-                if (may_retry) continue;
-                const bool was_earlier_request_lost = outcome() == effect::in_doubt && !failure.in_doubt();
-                if (was_earlier_request_lost) throw with_effect(failure, effect::in_doubt);
-                throw;
+                if (!may_retry) rethrow_with_context(failure);
             }
         }
     }
@@ -49,13 +54,17 @@ public:
 private:
     void on_success();
     [[nodiscard]] bool on_failure(const error& failure);
-    void repeat_releases();
+    [[noreturn]] void rethrow_with_context(const error& failure) const;
 
+    void repeat_releases();
+    [[nodiscard]] std::optional<std::chrono::nanoseconds> send_all(const key_filter& is_wanted,
+                                                                   std::chrono::nanoseconds deadline);
     bool send(const arguments& release);
 
     session& redis_;
     recovery_state& shared_;
     const operation kind_;
+    const std::string_view key_;
     const clock::time_point start_ = clock::now();
     recovery_policy policy_;
     backoff migration_{milliseconds{1}, milliseconds{50}};

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include <tranca/detail/session/round_trip.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -31,18 +32,44 @@ TRANCA_INLINE bool recovery::on_failure(const error& failure) {
     return false;
 }
 
+// Adds what the last request cannot know: that an earlier one may have run, or why it has gone to the wrong server.
+TRANCA_INLINE void recovery::rethrow_with_context(const error& failure) const {
+    const bool was_earlier_request_lost = outcome() == effect::in_doubt && !failure.in_doubt();
+    const auto cause = failure.temporary() ? redis_.discovery_failure() : std::nullopt;
+    if (cause && cause->text() != failure.text())
+        throw error(failure.reason(), failure.text() + "; " + cause->text(), outcome());
+    if (was_earlier_request_lost) throw with_effect(failure, effect::in_doubt);
+    throw;
+}
+
 // This follows the caller's own request and stops at the first failure, so a dead server costs at most one timeout.
 TRANCA_INLINE void recovery::repeat_releases() {
-    if (kind_ == operation::application_command) return;
     auto& releases = shared_.releases.get();
+    if (key_.empty() || releases.empty()) return;
     const auto deadline = os::time_with_suspensions() + milliseconds{1'000};
+
+    // Every caller repeats the releases of its own key, because they may be the reason why its lock is busy.
+    auto time_lost = send_all([this](std::string_view key) { return key == key_; }, deadline);
+    if (time_lost) return;
+
+    const bool may_sweep = releases.try_begin_sweep(os::time_with_suspensions());
+    if (!may_sweep) return;
+    const scope_exit end{[&] { releases.end_sweep(time_lost.value_or(milliseconds{0}), os::time_with_suspensions()); }};
+    time_lost = send_all(redis_.same_shard_as(key_), deadline);  // The caller's answer says nothing about other shards.
+}
+
+// Stops at a release that fails, and returns how long that one has taken.
+TRANCA_INLINE std::optional<std::chrono::nanoseconds> recovery::send_all(const key_filter& is_wanted,
+                                                                         std::chrono::nanoseconds deadline) {
+    auto& releases = shared_.releases.get();
     for (auto now = os::time_with_suspensions(); now < deadline; now = os::time_with_suspensions()) {
-        const auto release = releases.next(now);
-        if (!release) return;
+        const auto release = releases.next(is_wanted, now);
+        if (!release) break;
         const bool is_finished = send(release->command);
-        if (!is_finished) return releases.on_failure(now, os::time_with_suspensions());
+        if (!is_finished) return os::time_with_suspensions() - now;
         releases.remove(release);
     }
+    return std::nullopt;
 }
 
 // Returns false if the release is worth repeating. The caller's operation keeps its own result in any case.

@@ -15,6 +15,7 @@ enum class operation {
     claim_without_ttl,    ///< A claim that would hold its lock forever if it arrived after its cleanup.
     commit,               ///< Writes that must not be applied twice.
     application_command,  ///< A command that is repeated only during a slot migration.
+    application_script,   ///< Is never repeated, because it may return TRYAGAIN itself after it has written.
 };
 
 /// The retries of one operation, which hide a stale connection but not an outage.
@@ -35,14 +36,16 @@ public:
     [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
         const auto reason = failure.reason();
         if (failure.in_doubt()) outcome_ = effect::in_doubt;
+        if (kind_ == operation::application_script) return step::give_up;
         if (!can_reconnect_ || (failure.in_doubt() && !tolerates_doubt(reason))) return step::give_up;
         if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
         if (kind_ == operation::application_command) return step::give_up;
 
         if (has_retried_) return step::give_up;
         has_retried_ = true;
-        const bool is_replica = reason == errc::read_only || reason == errc::master_down;
-        if (is_replica || reason == errc::connection_lost) return step::reconnect;
+        const bool may_be_replica =
+            reason == errc::read_only || reason == errc::master_down || reason == errc::cluster_down;
+        if (may_be_replica || reason == errc::connection_lost) return step::reconnect;
         const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
         return may_have_been_dropped_silently ? step::repeat : step::give_up;
     }

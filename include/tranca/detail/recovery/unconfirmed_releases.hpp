@@ -5,19 +5,25 @@
 #include <list>
 #include <memory>
 #include <mutex>
-#include <optional>
+#include <string>
 #include <utility>
 
 #include <tranca/arguments.hpp>
+#include <tranca/detail/session/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A thread-safe list of the releases that Redis has not confirmed. Times are those of os::time_with_suspensions().
+///
+/// A lock operation repeats the releases of its own key, and may then *sweep* the list for those of other keys. A proxy
+/// or an adapter hides on which shard a key is, so a sweep can run into a hung shard. To keep the callers on the
+/// healthy shards going, only one thread sweeps at a time, and sweeping pauses after two slow failures in a row.
 class unconfirmed_releases {
 public:
     struct entry {
+        std::string key;
         arguments command;
         std::chrono::nanoseconds expiry;  ///< The time after which the lock is gone anyway.
     };
@@ -27,15 +33,17 @@ public:
     /// Adds a release, unless the list is full.
     void add(entry release, std::chrono::nanoseconds now);
 
-    /// Returns the next release to send, or null if none is due. The entry moves to the end of the list, so that
-    /// threads share the work, and so that one which keeps failing does not block the others.
-    [[nodiscard]] std::shared_ptr<const entry> next(std::chrono::nanoseconds now);
+    /// Returns the next release whose key is wanted, or null if there is none. The entry moves to the end of the list,
+    /// so that threads share the work, and so that a release which keeps failing does not block the others.
+    [[nodiscard]] std::shared_ptr<const entry> next(const key_filter& is_wanted, std::chrono::nanoseconds now);
 
     void remove(const std::shared_ptr<const entry>& finished);
 
-    /// Records a release that has failed although Redis had just answered another request. If that keeps happening, one
-    /// shard of a Cluster is down, so the releases pause in order not to slow down the locks on the others.
-    void on_failure(std::chrono::nanoseconds sent, std::chrono::nanoseconds now);
+    /// Returns whether the caller may sweep, in which case it must call end_sweep() afterward.
+    [[nodiscard]] bool try_begin_sweep(std::chrono::nanoseconds now);
+
+    /// `time_lost` is how long the release that has ended the sweep took to fail, or zero if none has failed.
+    void end_sweep(std::chrono::nanoseconds time_lost, std::chrono::nanoseconds now) noexcept;
 
     [[nodiscard]] bool empty() const;
 
@@ -46,8 +54,8 @@ private:
     mutable std::mutex mutex_;
     std::list<std::shared_ptr<const entry>> entries_;
     std::size_t finished_count_ = 0;
-    std::optional<std::chrono::nanoseconds> last_failure_;
-    std::chrono::nanoseconds paused_until_{0};
+    int slow_failures_ = 0;                   // Since the last release that has succeeded.
+    std::chrono::nanoseconds next_sweep_{0};  // In the far future while a thread sweeps.
 };
 
 }  // namespace detail

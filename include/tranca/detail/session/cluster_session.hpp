@@ -27,14 +27,18 @@ namespace detail {
     return static_cast<int>(sum % 16'384);
 }
 
+[[nodiscard]] inline bool is_transaction(const std::vector<command_words>& commands) noexcept {
+    return !commands.empty() && commands.front().front() == "MULTI";
+}
+
 /// Returns the hash slot of the first key, or 0 if there is none. A transaction must not have any other.
-[[nodiscard]] inline int first_slot(const std::vector<command_words>& commands, bool is_transaction) {
+[[nodiscard]] inline int first_slot(const std::vector<command_words>& commands) {
     std::optional<int> first;
     for (const auto& each : commands) {
         const auto keys = keys_of(each);
         if (keys.empty()) continue;
         const int slot = hash_slot(keys.front());
-        if (!is_transaction) return slot;
+        if (!is_transaction(commands)) return slot;
         if (first && slot != *first) throw hiredis::to_error("CROSSSLOT");
         first = slot;
     }
@@ -75,7 +79,7 @@ struct slot_map {
 };
 
 /// The session of a `redis-cluster://` URL. It sends a request to the owner of its first key, and follows redirects.
-/// They do not change the slot map, because that is soon read again anyway.
+/// They do not change the slot map, but MOVED causes the map to be read again soon.
 class cluster_session final : public discovering_session<const slot_map> {
 public:
     explicit cluster_session(const connection_options& settings) : discovering_session(settings, milliseconds{1'000}) {
@@ -86,36 +90,43 @@ public:
         std::swap(seeds_.front(), seeds_[random % seeds_.size()]);
     }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
-        const bool is_transaction = !commands.empty() && commands.front().front() == "MULTI";
-        const int slot = first_slot(commands, is_transaction);
-        const auto map = current_route();
-        const auto& owner = map->owner_of(slot);
+    key_filter same_shard_as(std::string_view key) override {
+        return [map = last_route(), slot = hash_slot(key)](std::string_view other) {
+            return map && map->owner_of(hash_slot(other)) == map->owner_of(slot);
+        };
+    }
+
+private:
+    using map_ptr = std::shared_ptr<const slot_map>;
+
+    node_ptr master_for(const map_ptr& map, const std::vector<command_words>& commands) const override {
+        return map->owner_of(first_slot(commands));
+    }
+
+    std::vector<reply> send(const slot_map& map, const node_ptr& owner, const std::vector<command_words>& commands,
+                            const undo_command& undo) override {
         auto replies = owner->requests.pipeline(commands, undo);
-        if (is_transaction || commands.size() == 1) return follow(*map, owner, commands, std::move(replies), undo);
+        if (is_transaction(commands) || commands.size() == 1)
+            return follow(map, owner, commands, std::move(replies), undo);
 
         // The redirected commands of a pipeline go one by one, because the others have run.
         try {
             for (std::size_t i = 0; i < replies.size(); ++i)
-                if (replies[i].is_error()) replies[i] = follow(*map, owner, {commands[i]}, {replies[i]}, undo).front();
+                if (replies[i].is_error()) replies[i] = follow(map, owner, {commands[i]}, {replies[i]}, undo).front();
         } catch (const error& failure) {
             throw with_effect(failure, effect::in_doubt);
         }
         return replies;
     }
 
-private:
-    using map_ptr = std::shared_ptr<const slot_map>;
-
-    node_ptr master_of(std::string_view key) override { return current_route()->owner_of(hash_slot(key)); }
-
     // Sends one command or a transaction on, for as long as its replies are a redirect.
     std::vector<reply> follow(const slot_map& map, node_ptr sender, const std::vector<command_words>& commands,
-                              std::vector<reply> replies, const undo_command& undo) const {
+                              std::vector<reply> replies, const undo_command& undo) {
         constexpr int max_redirects = 5;
         for (int count = 0;; ++count) {
             const auto next = redirect_in(replies);
             if (!next) return replies;
+            if (!next->needs_asking) check_soon();
             if (count == max_redirects) throw error(errc::try_again, "the nodes disagree about a hash slot");
             sender = node_at(next->target, *sender, map.members);
             if (!sender) throw error(errc::cluster_down, "the owner of the hash slot has lost its address");

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <tranca/detail/session/owned_pool.hpp>
@@ -31,6 +32,7 @@ struct node {
     owned_pool requests;
     owned_pool discovery;  ///< Has short timeouts, because requests are waiting, and another node may know as well.
     clock::time_point rests_until = (clock::time_point::min)();
+    std::string last_failure;  ///< Empty if the node has answered its last discovery request.
 
 private:
     [[nodiscard]] connection_options at_address(connection_options options) const {
@@ -49,7 +51,8 @@ private:
 };
 using node_ptr = std::shared_ptr<node>;
 
-/// Calls `ask` for one node after another until it returns true, and throws the last failure if none has answered.
+/// Calls `ask` for one node after another until it returns true, and throws with all their failures if none has
+/// answered.
 ///
 /// A node that fails goes last from then on. If the caller has a route to fall back on, that node also rests for twenty
 /// times as long as it has taken, so that a hung one does not delay every check.
@@ -58,7 +61,7 @@ void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
     constexpr int max_failures = 4;
     const auto by_rest = [](const node_ptr& a, const node_ptr& b) { return a->rests_until < b->rests_until; };
     std::stable_sort(nodes.begin(), nodes.end(), by_rest);
-    error last_failure{errc::connect_failed, "no server has answered"};
+    auto reason = errc::connect_failed;
     int answers = 0;
     int failures = 0;
     for (const auto& each : nodes) {
@@ -66,26 +69,62 @@ void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
         if (has_route && (start < each->rests_until || failures == max_failures)) break;
         try {
             const bool is_enough = ask(*each);
+            each->last_failure.clear();
             if (is_enough) return;
             ++answers;
         } catch (const error& failure) {
             each->rests_until = clock::now() + 20 * (clock::now() - start);
-            last_failure = failure;
+            each->last_failure = failure.text();
+            reason = failure.reason();
             ++failures;
         }
     }
-    if (answers == 0) throw error(last_failure.reason(), "looking for the master: " + last_failure.text());
+    if (answers > 0) return;
+
+    std::string causes;
+    for (const auto& each : nodes)
+        if (!each->last_failure.empty()) causes += (causes.empty() ? "" : ", ") + each->last_failure;
+    throw error(reason, "looking for the master: " + causes.substr(0, 500));
+}
+
+/// Returns whether a reply such as READONLY or CLUSTERDOWN suggests that its server is no longer the master.
+[[nodiscard]] inline bool suggests_failover(const reply& answer) {
+    return answer.is_error() && remedy_for(classify_error_reply(answer.text())) == remedy::reconnect;
 }
 
 /// A session that has to find its servers. `Route` is a master or a slot map.
 template <class Route>
 class discovering_session : public session {
 public:
+    // Only a request that has certainly not run is sent again. A failure in doubt does not cause a check either,
+    // because a slow command says nothing about the route.
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) final {
+        const auto route = current_route();
+        const auto master = master_for(route, commands);
+        try {
+            auto replies = send(*route, master, commands, undo);
+            if (std::any_of(replies.begin(), replies.end(), suggests_failover)) look_for_successor(master, commands);
+            return replies;
+        } catch (const error& failure) {
+            if (failure.in_doubt()) throw;
+            const bool is_replaced = look_for_successor(master, commands);
+            if (!is_replaced) throw;
+        }
+        const auto new_route = current_route();
+        return send(*new_route, master_for(new_route, commands), commands, undo);
+    }
+
     // A redirect only ends the block, and the claim after it follows that redirect.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) final try {
-        return master_of(words.at(1))->requests.try_blocking(words, time);
+        return master_for(current_route(), {words})->requests.try_blocking(words, time);
     } catch (const error&) {
         return std::nullopt;
+    }
+
+    std::optional<error> discovery_failure() final {
+        auto& known = known_.get();
+        const std::lock_guard lock{known.mutex};
+        return known.failure;
     }
 
     int max_requests() const noexcept final { return options().max_connections; }
@@ -93,6 +132,8 @@ public:
     bool follows_failovers() const noexcept final { return true; }
 
 protected:
+    using route_ptr = std::shared_ptr<Route>;
+
     discovering_session(const connection_options& settings, milliseconds default_interval)
         : options_(settings), interval_(settings.check_every.value_or(default_interval)) {
         hiredis::validate(settings);
@@ -100,42 +141,87 @@ protected:
 
     [[nodiscard]] const connection_options& options() const noexcept { return options_; }
 
-    /// Returns the route, after updating it if that is due. Other threads wait for the update and share its failure,
-    /// because a burst after an idle period would otherwise take the stale route.
-    [[nodiscard]] std::shared_ptr<Route> current_route() {
-        constexpr milliseconds interval_without_route{100};
+    /// Returns the route without checking it, which is null if none is known.
+    [[nodiscard]] route_ptr last_route() {
         auto& known = known_.get();
         const std::lock_guard lock{known.mutex};
-        if (os::time_with_suspensions() >= known.next_check) {
-            try {
-                update(known.route);
-            } catch (const error& failure) {
-                known.failure = failure;
-            }
-            known.next_check = os::time_with_suspensions() + (known.route ? interval_ : interval_without_route);
-        }
+        return known.route;
+    }
+
+    /// Brings the next check forward, for a route that is outdated but still works.
+    void check_soon() {
+        auto& known = known_.get();
+        const std::lock_guard lock{known.mutex};
+        known.next_check = (std::min)(known.next_check, known.last_check + early_interval_);
+    }
+
+private:
+    static constexpr milliseconds shortest_interval{100};
+
+    struct knowledge {
+        std::mutex mutex;
+        route_ptr route;
+        std::optional<error> failure;  // That of the last check.
+        std::chrono::nanoseconds last_check{0};
+        std::chrono::nanoseconds next_check{0};
+        std::chrono::nanoseconds next_search{0};  // The earliest time at which a failed request may cause a check.
+    };
+
+    // Returns the route, after checking it if that is due. Other threads wait for the check and share its failure,
+    // because a burst after an idle period would otherwise take the stale route.
+    [[nodiscard]] route_ptr current_route() {
+        auto& known = known_.get();
+        const std::lock_guard lock{known.mutex};
+        if (os::time_with_suspensions() >= known.next_check) check(known);
         if (!known.route) throw with_effect(*known.failure, effect::none);  // The caller's command has not been sent.
         return known.route;
     }
 
-private:
-    struct knowledge {
-        std::mutex mutex;
-        std::chrono::nanoseconds next_check{0};
-        std::shared_ptr<Route> route;
-        std::optional<error> failure;
-    };
+    // Checks the route after `master` has failed, and returns whether it has been replaced. However recent the last
+    // check is, it may precede the failover. Only a search that finds no successor delays the next one, so that a dead
+    // shard does not cause a check for each request.
+    bool look_for_successor(const node_ptr& master, const std::vector<command_words>& commands) {
+        auto& known = known_.get();
+        const auto is_replaced = [&] { return !known.route || master_for(known.route, commands) != master; };
+        const std::lock_guard lock{known.mutex};
+        if (is_replaced()) return true;
+        if (os::time_with_suspensions() < known.next_search) return false;
+        check(known);
+        if (is_replaced()) return true;
+        known.next_search = known.last_check + early_interval_;
+        return false;
+    }
+
+    void check(knowledge& known) {
+        try {
+            update(known.route);
+            known.failure.reset();
+        } catch (const error& failure) {
+            known.failure = failure;
+        }
+        known.last_check = os::time_with_suspensions();
+        known.next_check = known.last_check + (known.route ? interval_ : shortest_interval);
+    }
 
     /// Brings `route` up to date, which is null if none is known and must not be null on return. Calls never overlap.
     ///
     /// If this throws, requests go on using whatever `route` then contains, so that a holder keeps its lease while
     /// nobody answers. A route that is known to be wrong must therefore be reset first, which makes the requests fail.
-    virtual void update(std::shared_ptr<Route>& route) = 0;
+    virtual void update(route_ptr& route) = 0;
 
-    virtual node_ptr master_of(std::string_view key) = 0;
+    /// Returns the server to which a request has to go first.
+    virtual node_ptr master_for(const route_ptr& route, const std::vector<command_words>& commands) const = 0;
+
+    /// Sends a request to `master`, and on to wherever that redirects it.
+    virtual std::vector<reply> send(const Route& /*route*/, const node_ptr& master,
+                                    const std::vector<command_words>& commands, const undo_command& undo) {
+        return master->requests.pipeline(commands, undo);
+    }
 
     const connection_options options_;
     const milliseconds interval_;
+    // All clients notice a failure at the same time, so a fleet that has raised check_every needs a longer pause too.
+    const milliseconds early_interval_ = (std::max)(interval_ / 10, shortest_interval);
     process_local<knowledge> known_;
 };
 

@@ -44,7 +44,6 @@ inline void validate(const connection_options& options) {
     const bool has_cluster = !options.cluster.empty(), has_sentinels = !options.sentinels.empty();
     require(int{has_cluster} + int{has_sentinels} + int{!options.unix_socket.empty()} <= 1,
             "cluster, sentinels and unix_socket exclude each other");
-    require(!has_cluster || options.database == 0, "a Cluster has only database 0");
     require(has_sentinels != options.master_name.empty(), "sentinels and master_name must be set together");
     require(has_sentinels || (options.sentinel_user.empty() && options.sentinel_password.empty()),
             "sentinel_user and sentinel_password need sentinels");
@@ -89,7 +88,7 @@ inline void handshake(redisContext& context, const connection_options& options, 
             const auto name = commands[i].front();
             const auto message = replies[i].text();
             if (name == "PING") return check_pong(replies[i]);
-            if (name == "SELECT") throw to_error(message);
+            if (name == "SELECT") throw to_error(message + " (selecting database " + database + ")");
             // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
             const auto first_word = printable(message.substr(0, message.find(' ')));
             throw error(classify_error_reply(message), "AUTH failed with " + first_word);

@@ -48,7 +48,14 @@ public:
     }
 
     std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
-        return run(commands, undo, milliseconds::zero());
+        try {
+            return run(commands, undo, milliseconds::zero());
+        } catch (const error& failure) {
+            // The caller may have many servers. A failure to connect names this one already.
+            const bool is_anonymous = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
+            if (!is_anonymous || address_.empty()) throw;
+            throw with_text(failure, printable(address_) + ": " + failure.text());
+        }
     }
 
     // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking keeps

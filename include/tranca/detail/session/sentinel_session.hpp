@@ -22,33 +22,51 @@ public:
             sentinels_.push_back(std::make_shared<node>(login, each));
     }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
-        return current_route()->requests.pipeline(commands, undo);
-    }
-
 private:
     struct answer {
         server_address master;
         std::int64_t epoch = 0;  // Grows with each failover.
     };
 
-    node_ptr master_of(std::string_view /*key*/) override { return current_route(); }
+    node_ptr master_for(const node_ptr& master, const std::vector<command_words>& /*commands*/) const override {
+        return master;
+    }
 
     void update(node_ptr& master) override {
-        const auto address = ask_majority(master != nullptr);
-        if (master && master->is_at(address)) return;
+        const auto [address, epoch] = ask_majority(master != nullptr);
 
+        // A single address may stand for all sentinels, as a Kubernetes Service does, and may now lead to a stale one.
+        // The epoch also falls if the sentinels have been set up anew, so it is believed once our master is gone.
+        const bool may_be_stale = sentinels_.size() == 1 && epoch < epoch_;
+        if (may_be_stale && master && may_still_be_master(*master))
+            throw error(errc::connect_failed, "the sentinel has missed a failover");
+
+        epoch_ = epoch;
+        if (master && master->is_at(address)) return;
         master.reset();  // The old master must not be used, even if its successor cannot be.
         const auto successor = std::make_shared<node>(options(), address);
-        const auto role = successor->requests.pipeline({command_words{"ROLE"}}, {}).front();
-        const bool is_replica = !role.is_error() && role[0].text() != "master";  // An ACL may deny the command.
-        if (is_replica) throw error(errc::read_only, "the sentinels name a replica, " + printable(address.host));
+        if (is_replica(*successor))
+            throw error(errc::read_only, "the sentinels name a replica, " + printable(address.host));
         master = successor;
+    }
+
+    [[nodiscard]] static bool is_replica(node& server) {
+        const auto role = server.requests.pipeline({command_words{"ROLE"}}, {}).front();
+        return !role.is_error() && role[0].text() != "master";  // An ACL may deny the command.
+    }
+
+    // A server that accepts connections but does not answer may only be stalled.
+    [[nodiscard]] static bool may_still_be_master(node& server) {
+        try {
+            return !is_replica(server);
+        } catch (const error& failure) {
+            return failure.reason() != errc::connect_failed;
+        }
     }
 
     // A sentinel may have missed a failover, so the newest answer of a majority wins. If fewer answer, they must not be
     // behind what this session has already seen.
-    server_address ask_majority(bool has_master) {
+    answer ask_majority(bool has_master) {
         std::vector<answer> answers;
         const auto is_majority = [&] { return answers.size() > sentinels_.size() / 2; };
         ask_in_turn(sentinels_, has_master, [&](node& sentinel) {
@@ -56,11 +74,10 @@ private:
             return is_majority();
         });
         const auto by_epoch = [](const answer& a, const answer& b) { return a.epoch < b.epoch; };
-        const auto newest = *std::max_element(answers.begin(), answers.end(), by_epoch);
+        auto newest = *std::max_element(answers.begin(), answers.end(), by_epoch);
         if (!is_majority() && newest.epoch < epoch_)
             throw error(errc::connect_failed, "only sentinels that have missed a failover have answered");
-        epoch_ = newest.epoch;
-        return newest.master;
+        return newest;
     }
 
     // During a failover, SENTINEL MASTER has the new epoch with the old address. If an ACL denies it, the epoch is 0.

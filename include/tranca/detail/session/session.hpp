@@ -1,8 +1,10 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <tranca/detail/protocol/commands.hpp>
@@ -20,6 +22,8 @@ inline constexpr milliseconds block_overrun{100};
 /// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
 /// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
 void reject_integer_in_string(const reply& result);
+
+using key_filter = std::function<bool(std::string_view key)>;
 
 /// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
 /// never repeats a request that may have run, and keeps no state on the server from one to the next.
@@ -55,6 +59,14 @@ public:
 
     /// Returns whether this session is known to move on to a promoted replica.
     [[nodiscard]] virtual bool follows_failovers() const noexcept { return false; }
+
+    /// Returns why the last search for the master has failed, if it has. Requests may then be going to a former master.
+    [[nodiscard]] virtual std::optional<error> discovery_failure() { return std::nullopt; }
+
+    /// Returns a filter that accepts all keys except those that are known to be on another server than `key`.
+    [[nodiscard]] virtual key_filter same_shard_as(std::string_view /*key*/) {
+        return [](std::string_view /*other*/) { return true; };
+    }
 
     /// Returns the host and port or the Unix socket, or an empty string if they are not known.
     [[nodiscard]] virtual std::string_view address() const noexcept { return {}; }
