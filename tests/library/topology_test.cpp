@@ -272,8 +272,6 @@ TEST_F(FakeSentinels, BehindOneAddressCannotLeadAwayFromAWorkingMaster) {
     redis = connection{"redis-sentinel://" + first.where().text() + "/name?command_timeout=1s"};
     first.reply_with(naming(new_master, 2));
     EXPECT_EQ(reached(), "new");
-    first.reply_with(naming(new_master, 0));
-    EXPECT_EQ(reached_after_check(), "new");
     first.reply_with(naming(old_master, 1));
     EXPECT_EQ(reached_after_check(), "new");
 
@@ -298,19 +296,36 @@ TEST_F(FakeSentinels, BehindOneAddressMayStartAnewOnceTheMasterIsGone) {
     EXPECT_EQ(reached_after_check(), "old");
 }
 
+TEST_F(FakeSentinels, BehindOneAddressMayResetTheirEpoch) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    for (const int epoch : {3, 0}) {
+        first.reply_with(naming(old_master, epoch));
+        EXPECT_EQ(reached_after_check(), "old");
+    }
+    first.reply_with(naming(new_master, 1));
+    EXPECT_EQ(reached_after_check(), "new");
+}
+
+TEST_F(FakeSentinels, BehindOneAddressCannotLeadBackBeforeTheSuccessorHasAnswered) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    EXPECT_EQ(reached(), "old");
+    new_master.reply_with(always("", ending::reset));
+    first.reply_with(naming(new_master, 2));
+    EXPECT_THROW(static_cast<void>(reached_after_check()), error);
+    new_master.reply_with(serving("new"));
+    first.reply_with(naming(old_master, 1));
+    EXPECT_EQ(reached_after_check(), "new");
+}
+
 TEST_F(FakeSentinels, AreAskedAtOnceIfTheMasterIsDemoted) {
-    const px_lock lock{connection{url + "?check_every=600s"}, "thing"};
-    old_master.reply_with([](const seen_command& command) {
-        if (command.text() == "ROLE") return fake_reply{"*1\r\n+master\r\n"};
-        return fake_reply{"-READONLY You can't write against a read only replica.\r\n"};
-    });
+    redis = connection{url + "?check_every=600s"};
+    EXPECT_EQ(reached(), "old");
+    old_master.reply_with(always_error("READONLY You can't write against a read only replica."));
     new_master.reply_with([](const seen_command& command) {
         return fake_reply{command.text() == "ROLE" ? "*1\r\n+master\r\n" : ":1\r\n"};
     });
-    EXPECT_TRUE(fails_with(errc::read_only, [&] { return lock.extend("token"); }));
-    std::this_thread::sleep_for(61s);
     all_reply(naming(new_master, 2));
-    EXPECT_TRUE(lock.extend("token"));
+    EXPECT_TRUE(px_lock(redis, "thing").extend("token"));
 }
 
 TEST_F(FakeSentinels, AreNotAskedBecauseOfASlowCommand) {
@@ -324,7 +339,7 @@ TEST_F(FakeSentinels, AreNotAskedBecauseOfASlowCommand) {
 TEST_F(FakeSentinels, AppearInTheErrorOfAFormerMasterIfTheyRejectTheLogin) {
     const px_lock lock{redis, "thing"};
     EXPECT_EQ(reached(), "old");
-    // The rejections are slow, so that the sentinels are resting when the master fails.
+    // The rejections are slow, which must not keep the sentinels from being asked again.
     all_reply([](const seen_command&) { return fake_reply{"-WRONGPASS invalid\r\n", ending::keep_open, 100ms}; });
     third.reply_with(always("", ending::reset));
     EXPECT_EQ(reached_after_check(), "old");
@@ -648,6 +663,31 @@ TEST_F(FakeCluster, FollowsEachStoppedMasterHoweverRecentItsMapIs) {
     }
 }
 
+TEST_F(FakeCluster, GivesItsSeedTimeToLearnOfAFailover) {
+    const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=600s"};
+    const auto news = steady::now() + 90ms;
+    seed.reply_with([=, stale = slots_at(free_port()), fresh = slots_at(other.where().port)](const auto& command) {
+        if (command.text() != "CLUSTER SLOTS") return fake_reply{"+OK\r\n"};
+        return fake_reply{steady::now() < news ? stale : fresh};
+    });
+    run_on_threads(4, [&] { EXPECT_EQ(patient.command({"GET", "key"}).text(), "other"); });
+}
+
+TEST_F(FakeCluster, ResendsARedirectedCommandOnlyIfItCouldNotBeSent) {
+    const fake_server dying{always("", ending::reset)};
+    for (const auto& target : {dying.where(), address::tcp(free_port())}) {
+        const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=600s"};
+        announce(seed, slots_at(owner.where().port));
+        patient.connect();
+        owner.reply_with(always_error("MOVED 1 " + target.text()));
+        announce(seed, slots_at(other.where().port));
+        const bool has_failed = thrown_by([&] { return patient.command({"INCR", "key"}); }).has_value();
+        EXPECT_EQ(has_failed, target.port == dying.where().port);
+        EXPECT_EQ(other.commands("INCR"), has_failed ? 0U : 1U);
+        owner.reply_with(always("+PONG\r\n"));
+    }
+}
+
 TEST_F(FakeCluster, FollowsAMasterThatHasRestartedAsAReplica) {
     const px_lock lock{connection{"redis-cluster://" + seed.where().text() + "?check_every=600s"}, "thing"};
     owner.reply_with(always(":0\r\n"));
@@ -656,6 +696,16 @@ TEST_F(FakeCluster, FollowsAMasterThatHasRestartedAsAReplica) {
     other.reply_with(always(":1\r\n"));
     announce(seed, slots_at(other.where().port));
     EXPECT_TRUE(lock.extend("token"));
+}
+
+TEST_F(FakeCluster, FindsALateSuccessorBeforeTheRegularCheck) {
+    announce(seed, slots_at(free_port()));
+    const connection patient{"redis-cluster://" + seed.where().text() + "?check_every=10s"};
+    EXPECT_THROW(patient.command({"GET", "key"}), error);
+    announce(seed, slots_at(other.where().port));
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(patient.command({"GET", "key"}).text(), "other");
+    EXPECT_EQ(seed.commands(matching_regex("SLOTS")), 3U);
 }
 
 TEST_F(FakeCluster, LimitsItsChecksWhileAShardIsDead) {

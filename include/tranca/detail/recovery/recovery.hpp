@@ -1,8 +1,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
-#include <optional>
 #include <string_view>
 
 #include <tranca/detail/recovery/recovery_policy.hpp>
@@ -57,8 +55,6 @@ private:
     [[noreturn]] void rethrow_with_context(const error& failure) const;
 
     void repeat_releases();
-    [[nodiscard]] std::optional<std::chrono::nanoseconds> send_all(const key_filter& is_wanted,
-                                                                   std::chrono::nanoseconds deadline);
     bool send(const arguments& release);
 
     session& redis_;

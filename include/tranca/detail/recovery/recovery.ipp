@@ -37,7 +37,7 @@ TRANCA_INLINE void recovery::rethrow_with_context(const error& failure) const {
     const bool was_earlier_request_lost = outcome() == effect::in_doubt && !failure.in_doubt();
     const auto cause = failure.temporary() ? redis_.discovery_failure() : std::nullopt;
     if (cause && cause->text() != failure.text())
-        throw error(failure.reason(), failure.text() + "; " + cause->text(), outcome());
+        throw error(failure.reason(), failure.text() + "; " + cause->what(), outcome());
     if (was_earlier_request_lost) throw with_effect(failure, effect::in_doubt);
     throw;
 }
@@ -46,30 +46,28 @@ TRANCA_INLINE void recovery::rethrow_with_context(const error& failure) const {
 TRANCA_INLINE void recovery::repeat_releases() {
     auto& releases = shared_.releases.get();
     if (key_.empty() || releases.empty()) return;
+
+    const bool is_sweeping = releases.try_begin_sweep(os::time_with_suspensions());
+    std::chrono::nanoseconds time_lost{0};
+    const scope_exit end_sweep{[&] {
+        if (is_sweeping) releases.end_sweep(time_lost, os::time_with_suspensions());
+    }};
+
+    // Every caller repeats the releases of its own key, because they may be the reason why its lock is busy. A sweep
+    // leaves out other shards, about which the caller's answer says nothing.
+    key_filter is_wanted = [this](std::string_view key) { return key == key_; };
+    if (is_sweeping) is_wanted = redis_.same_shard_as(key_);
     const auto deadline = os::time_with_suspensions() + milliseconds{1'000};
-
-    // Every caller repeats the releases of its own key, because they may be the reason why its lock is busy.
-    auto time_lost = send_all([this](std::string_view key) { return key == key_; }, deadline);
-    if (time_lost) return;
-
-    const bool may_sweep = releases.try_begin_sweep(os::time_with_suspensions());
-    if (!may_sweep) return;
-    const scope_exit end{[&] { releases.end_sweep(time_lost.value_or(milliseconds{0}), os::time_with_suspensions()); }};
-    time_lost = send_all(redis_.same_shard_as(key_), deadline);  // The caller's answer says nothing about other shards.
-}
-
-// Stops at a release that fails, and returns how long that one has taken.
-TRANCA_INLINE std::optional<std::chrono::nanoseconds> recovery::send_all(const key_filter& is_wanted,
-                                                                         std::chrono::nanoseconds deadline) {
-    auto& releases = shared_.releases.get();
     for (auto now = os::time_with_suspensions(); now < deadline; now = os::time_with_suspensions()) {
         const auto release = releases.next(is_wanted, now);
-        if (!release) break;
+        if (!release) return;
         const bool is_finished = send(release->command);
-        if (!is_finished) return os::time_with_suspensions() - now;
+        if (!is_finished) {
+            time_lost = os::time_with_suspensions() - now;
+            return;
+        }
         releases.remove(release);
     }
-    return std::nullopt;
 }
 
 // Returns false if the release is worth repeating. The caller's operation keeps its own result in any case.

@@ -17,8 +17,8 @@ namespace detail {
 
 /// A thread-safe list of the releases that Redis has not confirmed. Times are those of os::time_with_suspensions().
 ///
-/// A lock operation repeats the releases of its own key, and may then *sweep* the list for those of other keys. A proxy
-/// or an adapter hides on which shard a key is, so a sweep can run into a hung shard. To keep the callers on the
+/// A lock operation repeats the releases of its own key, or *sweeps* the list, which includes those of other keys. A
+/// proxy or an adapter hides on which shard a key is, so a sweep can run into a hung shard. To keep the callers on the
 /// healthy shards going, only one thread sweeps at a time, and sweeping pauses after two slow failures in a row.
 class unconfirmed_releases {
 public:

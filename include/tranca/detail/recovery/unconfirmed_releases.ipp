@@ -34,7 +34,7 @@ TRANCA_INLINE void unconfirmed_releases::remove(const std::shared_ptr<const entr
 
 TRANCA_INLINE bool unconfirmed_releases::try_begin_sweep(std::chrono::nanoseconds now) {
     const std::lock_guard lock{mutex_};
-    if (entries_.empty() || now < next_sweep_) return false;
+    if (now < next_sweep_) return false;
     next_sweep_ = (std::chrono::nanoseconds::max)();
     return true;
 }

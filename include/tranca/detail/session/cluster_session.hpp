@@ -97,9 +97,7 @@ public:
     }
 
 private:
-    using map_ptr = std::shared_ptr<const slot_map>;
-
-    node_ptr master_for(const map_ptr& map, const std::vector<command_words>& commands) const override {
+    node_ptr master_for(const route_ptr& map, const std::vector<command_words>& commands) const override {
         return map->owner_of(first_slot(commands));
     }
 
@@ -139,7 +137,7 @@ private:
     }
 
     // The seeds come first, because only they define which Cluster is ours.
-    void update(map_ptr& map) override {
+    void update(route_ptr& map) override {
         const auto ask = [&](node& sender) {
             read_map(sender, map);
             return true;  // One answer is enough.
@@ -154,7 +152,7 @@ private:
 
     // A node that reports the Cluster as down may have missed a failover. This then throws so that the next node is
     // asked, and takes the node's map only if there is no other.
-    void read_map(node& sender, map_ptr& map) const {
+    void read_map(node& sender, route_ptr& map) const {
         const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
         const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
         if (!map) map = parse_map(replies[0], sender, seeds_);
@@ -163,7 +161,7 @@ private:
     }
 
     // Each range has its first slot, its last one, its master, and then its replicas. Known nodes keep their pools.
-    map_ptr parse_map(const reply& ranges, const node& sender, std::vector<node_ptr> known) const {
+    route_ptr parse_map(const reply& ranges, const node& sender, std::vector<node_ptr> known) const {
         constexpr std::size_t last_slot = 1, master = 2;
         if (ranges.is_error()) throw error_from_reply(ranges.text());
         slot_map map;

@@ -10,7 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <string>
+#include <thread>
 #include <vector>
 
 #include <tranca/detail/session/owned_pool.hpp>
@@ -32,7 +32,10 @@ struct node {
     owned_pool requests;
     owned_pool discovery;  ///< Has short timeouts, because requests are waiting, and another node may know as well.
     clock::time_point rests_until = (clock::time_point::min)();
-    std::string last_failure;  ///< Empty if the node has answered its last discovery request.
+
+    // For discovering_session::look_for_successor(), on the clock of os::time_with_suspensions().
+    std::chrono::nanoseconds outage_start{0};
+    std::chrono::nanoseconds outage_end{0};  ///< A failure after this time starts another outage.
 
 private:
     [[nodiscard]] connection_options at_address(connection_options options) const {
@@ -55,13 +58,14 @@ using node_ptr = std::shared_ptr<node>;
 /// answered.
 ///
 /// A node that fails goes last from then on. If the caller has a route to fall back on, that node also rests for twenty
-/// times as long as it has taken, so that a hung one does not delay every check.
+/// times as long as it has taken, so that a hung one does not delay every check. A node that rejects us does not rest,
+/// because its reason has to reach the application.
 template <class Ask>
 void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
     constexpr int max_failures = 4;
     const auto by_rest = [](const node_ptr& a, const node_ptr& b) { return a->rests_until < b->rests_until; };
     std::stable_sort(nodes.begin(), nodes.end(), by_rest);
-    auto reason = errc::connect_failed;
+    error all_failures{errc::connect_failed, "no server has answered"};
     int answers = 0;
     int failures = 0;
     for (const auto& each : nodes) {
@@ -69,22 +73,16 @@ void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
         if (has_route && (start < each->rests_until || failures == max_failures)) break;
         try {
             const bool is_enough = ask(*each);
-            each->last_failure.clear();
             if (is_enough) return;
             ++answers;
         } catch (const error& failure) {
-            each->rests_until = clock::now() + 20 * (clock::now() - start);
-            each->last_failure = failure.text();
-            reason = failure.reason();
+            each->rests_until = clock::now();
+            if (failure.temporary()) each->rests_until += 20 * (clock::now() - start);
+            all_failures = failures == 0 ? failure : with_text(failure, all_failures.what() + (", " + failure.text()));
             ++failures;
         }
     }
-    if (answers > 0) return;
-
-    std::string causes;
-    for (const auto& each : nodes)
-        if (!each->last_failure.empty()) causes += (causes.empty() ? "" : ", ") + each->last_failure;
-    throw error(reason, "looking for the master: " + causes.substr(0, 500));
+    if (answers == 0) throw error(all_failures.reason(), "looking for the master: " + all_failures.text());
 }
 
 /// Returns whether a reply such as READONLY or CLUSTERDOWN suggests that its server is no longer the master.
@@ -101,17 +99,21 @@ public:
     std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) final {
         const auto route = current_route();
         const auto master = master_for(route, commands);
+        std::vector<reply> replies;
         try {
-            auto replies = send(*route, master, commands, undo);
-            if (std::any_of(replies.begin(), replies.end(), suggests_failover)) look_for_successor(master, commands);
-            return replies;
+            replies = send(*route, master, commands, undo);
         } catch (const error& failure) {
             if (failure.in_doubt()) throw;
             const bool is_replaced = look_for_successor(master, commands);
-            if (!is_replaced) throw;
+            if (!is_replaced) {
+                check_soon();
+                throw;
+            }
+            const auto new_route = current_route();
+            return send(*new_route, master_for(new_route, commands), commands, undo);
         }
-        const auto new_route = current_route();
-        return send(*new_route, master_for(new_route, commands), commands, undo);
+        if (std::any_of(replies.begin(), replies.end(), suggests_failover)) look_for_successor(master, commands);
+        return replies;
     }
 
     // A redirect only ends the block, and the claim after it follows that redirect.
@@ -148,7 +150,7 @@ protected:
         return known.route;
     }
 
-    /// Brings the next check forward, for a route that is outdated but still works.
+    /// Brings the next check forward, because the route seems to be outdated.
     void check_soon() {
         auto& known = known_.get();
         const std::lock_guard lock{known.mutex};
@@ -164,7 +166,6 @@ private:
         std::optional<error> failure;  // That of the last check.
         std::chrono::nanoseconds last_check{0};
         std::chrono::nanoseconds next_check{0};
-        std::chrono::nanoseconds next_search{0};  // The earliest time at which a failed request may cause a check.
     };
 
     // Returns the route, after checking it if that is due. Other threads wait for the check and share its failure,
@@ -177,19 +178,24 @@ private:
         return known.route;
     }
 
-    // Checks the route after `master` has failed, and returns whether it has been replaced. However recent the last
-    // check is, it may precede the failover. Only a search that finds no successor delays the next one, so that a dead
-    // shard does not cause a check for each request.
+    // Returns whether `master`, which has just failed, has been replaced. However recent the last check is, it may
+    // precede the failover, so each outage of a master causes one more. That check waits for the news of the failover
+    // to reach the other servers. Later requests of the same outage fail without delay.
     bool look_for_successor(const node_ptr& master, const std::vector<command_words>& commands) {
         auto& known = known_.get();
         const auto is_replaced = [&] { return !known.route || master_for(known.route, commands) != master; };
-        const std::lock_guard lock{known.mutex};
+        std::unique_lock lock{known.mutex};
         if (is_replaced()) return true;
-        if (os::time_with_suspensions() < known.next_search) return false;
-        check(known);
-        if (is_replaced()) return true;
-        known.next_search = known.last_check + early_interval_;
-        return false;
+
+        const auto now = os::time_with_suspensions();
+        if (now > master->outage_end) master->outage_start = now;
+        master->outage_end = now + interval_ + shortest_interval;
+        const auto news_has_spread = master->outage_start + shortest_interval;
+        lock.unlock();
+        std::this_thread::sleep_for(news_has_spread - now);
+        lock.lock();
+        if (known.last_check < news_has_spread) check(known);
+        return is_replaced();
     }
 
     void check(knowledge& known) {

@@ -52,8 +52,8 @@ public:
             return run(commands, undo, milliseconds::zero());
         } catch (const error& failure) {
             // The caller may have many servers. A failure to connect names this one already.
-            const bool is_anonymous = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
-            if (!is_anonymous || address_.empty()) throw;
+            const bool lacks_address = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
+            if (!lacks_address || address_.empty()) throw;
             throw with_text(failure, printable(address_) + ": " + failure.text());
         }
     }

@@ -36,18 +36,19 @@ private:
         const auto [address, epoch] = ask_majority(master != nullptr);
 
         // A single address may stand for all sentinels, as a Kubernetes Service does, and may now lead to a stale one.
-        // The epoch also falls if the sentinels have been set up anew, so it is believed once our master is gone.
-        const bool may_be_stale = sentinels_.size() == 1 && epoch < epoch_;
-        if (may_be_stale && master && may_still_be_master(*master))
-            throw error(errc::connect_failed, "the sentinel has missed a failover");
+        // The epoch also falls if the sentinels have lost their state, so we believe a lower one that names our master,
+        // or if our master is gone.
+        const bool is_another = !named_ || !named_->is_at(address);
+        const bool may_be_stale = sentinels_.size() == 1 && named_ && is_another && epoch < epoch_;
+        const bool is_believed = !may_be_stale || !may_still_be_master(*named_);
+        if (is_believed) epoch_ = epoch;
+        if (is_believed && is_another) named_ = std::make_shared<node>(options(), address);
+        if (master == named_) return;
 
-        epoch_ = epoch;
-        if (master && master->is_at(address)) return;
         master.reset();  // The old master must not be used, even if its successor cannot be.
-        const auto successor = std::make_shared<node>(options(), address);
-        if (is_replica(*successor))
-            throw error(errc::read_only, "the sentinels name a replica, " + printable(address.host));
-        master = successor;
+        if (is_replica(*named_))
+            throw error(errc::read_only, "the sentinels name a replica, " + printable(named_->address.host));
+        master = named_;
     }
 
     [[nodiscard]] static bool is_replica(node& server) {
@@ -97,7 +98,8 @@ private:
     }
 
     std::vector<node_ptr> sentinels_;
-    std::int64_t epoch_ = 0;
+    node_ptr named_;  // The master in the last answer that was believed, even if it has not confirmed its role yet.
+    std::int64_t epoch_ = 0;  // That of the same answer.
 };
 
 }  // namespace detail

@@ -50,7 +50,7 @@ struct wait_terms {
     bool has_tickets = false;  ///< Whether the lock has a queue on the server.
 };
 
-/// Returns whether a Cluster is moving the lock's hash slot. Redis is then up, and the lock is as good as busy.
+/// Returns whether a Cluster is moving the lock's hash slot. That shows that Redis is up, as a busy lock does.
 [[nodiscard]] inline bool is_migration(const error& failure) noexcept { return failure.reason() == errc::try_again; }
 
 /// The course of a wait, which survives an outage once an attempt has found the lock busy.
