@@ -272,6 +272,8 @@ TEST_F(FakeSentinels, BehindOneAddressCannotLeadAwayFromAWorkingMaster) {
     redis = connection{"redis-sentinel://" + first.where().text() + "/name?command_timeout=1s"};
     first.reply_with(naming(new_master, 2));
     EXPECT_EQ(reached(), "new");
+    first.reply_with(naming(new_master, 0));
+    EXPECT_EQ(reached_after_check(), "new");
     first.reply_with(naming(old_master, 1));
     EXPECT_EQ(reached_after_check(), "new");
 
@@ -294,16 +296,6 @@ TEST_F(FakeSentinels, BehindOneAddressMayStartAnewOnceTheMasterIsGone) {
     new_master.reply_with(serving("new", "*1\r\n+slave\r\n"));
     first.reply_with(naming(old_master, 1));
     EXPECT_EQ(reached_after_check(), "old");
-}
-
-TEST_F(FakeSentinels, BehindOneAddressMayResetTheirEpoch) {
-    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
-    for (const int epoch : {3, 0}) {
-        first.reply_with(naming(old_master, epoch));
-        EXPECT_EQ(reached_after_check(), "old");
-    }
-    first.reply_with(naming(new_master, 1));
-    EXPECT_EQ(reached_after_check(), "new");
 }
 
 TEST_F(FakeSentinels, BehindOneAddressCannotLeadBackBeforeTheSuccessorHasAnswered) {

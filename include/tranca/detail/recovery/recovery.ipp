@@ -53,8 +53,8 @@ TRANCA_INLINE void recovery::repeat_releases() {
         if (is_sweeping) releases.end_sweep(time_lost, os::time_with_suspensions());
     }};
 
-    // Every caller repeats the releases of its own key, because they may be the reason why its lock is busy. A sweep
-    // leaves out other shards, about which the caller's answer says nothing.
+    // A caller that may not sweep still repeats the releases of its own key, because they may be the reason why its
+    // lock is busy. A sweep leaves out other shards, about which the caller's answer says nothing.
     key_filter is_wanted = [this](std::string_view key) { return key == key_; };
     if (is_sweeping) is_wanted = redis_.same_shard_as(key_);
     const auto deadline = os::time_with_suspensions() + milliseconds{1'000};

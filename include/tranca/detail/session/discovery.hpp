@@ -180,7 +180,8 @@ private:
 
     // Returns whether `master`, which has just failed, has been replaced. However recent the last check is, it may
     // precede the failover, so each outage of a master causes one more. That check waits for the news of the failover
-    // to reach the other servers. Later requests of the same outage fail without delay.
+    // to reach the other servers. Failures less than an interval apart count as one outage, and the later ones do not
+    // wait.
     bool look_for_successor(const node_ptr& master, const std::vector<command_words>& commands) {
         auto& known = known_.get();
         const auto is_replaced = [&] { return !known.route || master_for(known.route, commands) != master; };

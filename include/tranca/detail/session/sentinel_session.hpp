@@ -36,13 +36,13 @@ private:
         const auto [address, epoch] = ask_majority(master != nullptr);
 
         // A single address may stand for all sentinels, as a Kubernetes Service does, and may now lead to a stale one.
-        // The epoch also falls if the sentinels have lost their state, so we believe a lower one that names our master,
-        // or if our master is gone.
-        const bool is_another = !named_ || !named_->is_at(address);
-        const bool may_be_stale = sentinels_.size() == 1 && named_ && is_another && epoch < epoch_;
+        // The epoch also falls if all sentinels have lost their state, so we believe it once our master is gone.
+        const bool may_be_stale = sentinels_.size() == 1 && named_ && epoch < epoch_;
         const bool is_believed = !may_be_stale || !may_still_be_master(*named_);
-        if (is_believed) epoch_ = epoch;
-        if (is_believed && is_another) named_ = std::make_shared<node>(options(), address);
+        if (is_believed) {
+            if (!named_ || !named_->is_at(address)) named_ = std::make_shared<node>(options(), address);
+            epoch_ = epoch;
+        }
         if (master == named_) return;
 
         master.reset();  // The old master must not be used, even if its successor cannot be.
