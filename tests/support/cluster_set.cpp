@@ -42,10 +42,13 @@ std::uint16_t announced_port(const redis_server& node) { return node.tls().port 
 
 }  // namespace
 
-cluster_set::cluster_set(milliseconds node_timeout, const tls_certificates* tls) {
+cluster_set::cluster_set(milliseconds node_timeout, const tls_certificates* tls, redis_server_options common)
+    : options_{std::move(common)} {
+    const auto words = node_settings(node_timeout, tls);
+    options_.arguments.insert(options_.arguments.end(), words.begin(), words.end());
+    options_.tls = tls;
     for (auto& each : servers_)
-        each = std::make_unique<redis_server>(
-            redis_server_options{.arguments = node_settings(node_timeout, tls), .tls = tls});
+        each = start_node();
     join();
     assign_slots();
     attach_replicas();

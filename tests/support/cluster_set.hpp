@@ -29,8 +29,12 @@ public:
     static constexpr unsigned slots = 16'384;
 
     // If `tls` is given, the nodes use TLS among themselves and offer it to clients on a second port. The certificates
-    // must outlive the Cluster.
-    explicit cluster_set(std::chrono::milliseconds node_timeout, const tls_certificates* tls = nullptr);
+    // must outlive the Cluster. The nodes' own arguments are appended to those in `common`.
+    explicit cluster_set(std::chrono::milliseconds node_timeout, const tls_certificates* tls = nullptr,
+                         redis_server_options common = {});
+
+    // Starts an empty node with the settings of the others, which has not joined the Cluster.
+    [[nodiscard]] std::unique_ptr<redis_server> start_node() const { return std::make_unique<redis_server>(options_); }
 
     [[nodiscard]] std::string url(std::string_view credentials = {}) const;
     [[nodiscard]] std::string tls_url() const;  // rediss-cluster://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C
@@ -74,6 +78,7 @@ private:
     void close_open_slots(redis_server& server);
     void attach_replicas();
 
+    redis_server_options options_;
     std::array<std::unique_ptr<redis_server>, size> servers_;
 };
 

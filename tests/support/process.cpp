@@ -221,6 +221,11 @@ void process::signal(int number) {
     if (alive()) ::kill(pid_, number);
 }
 
+void process::terminate() {
+    signal(SIGTERM);
+    wait_or_throw(std::chrono::minutes{1}, "a process ignored SIGTERM", [this] { return !running(); });
+}
+
 exit_status process::sigkill() {
     signal(SIGKILL);
     while (alive())

@@ -81,7 +81,8 @@ public:
     void freeze();  // Sends SIGSTOP and waits until the process has stopped.
     void resume();  // Sends SIGCONT.
     void signal(int number);
-    exit_status sigkill();                                             // Sends SIGKILL and reaps the process.
+    void terminate();       // Sends SIGTERM and waits for the exit. Throws if that takes a minute.
+    exit_status sigkill();  // Sends SIGKILL and reaps the process.
     std::optional<exit_status> wait(std::chrono::milliseconds limit);  // Returns nullopt on timeout.
 
 private:

@@ -50,9 +50,13 @@ void sentinel_set::start_servers() {
         directive.front().insert(0, "--");
         words.insert(words.end(), directive.begin(), directive.end());
     }
+    if (settings_.like_production)
+        words.insert(words.end(), {"--min-replicas-to-write", "1", "--min-replicas-max-lag", "3"});
     if (settings_.tls != nullptr) words.insert(words.end(), {"--tls-replication", "yes"});
-    const redis_server_options server_options{
-        .arguments = words, .password = settings_.server_password, .tls = settings_.tls};
+    const redis_server_options server_options{.arguments = words,
+                                              .password = settings_.server_password,
+                                              .tls = settings_.tls,
+                                              .has_config_file = settings_.like_production};
     for (auto& each : servers_)
         each = std::make_unique<redis_server>(server_options);
     if (settings_.through_proxies) put_behind_proxies();
@@ -79,7 +83,8 @@ std::string sentinel_set::settings_of(std::size_t index) const {
     text << "port " << sentinels_[index].port << "\nbind 127.0.0.1\ndir " << home_.path().native() << "\nsentinel myid "
          << sentinels_[index].id << "\nsentinel monitor " << master_name << on_loopback(port(0)) << ' ' << quorum
          << "\nsentinel down-after-milliseconds " << master_name << ' ' << no_failure_detection.count()
-         << "\nsentinel failover-timeout " << master_name << " 2000\nsentinel parallel-syncs " << master_name << " 2\n";
+         << "\nsentinel failover-timeout " << master_name << (settings_.like_production ? " 180000" : " 2000")
+         << "\nsentinel parallel-syncs " << master_name << " 2\n";
     if (!settings_.server_password.empty())
         text << "sentinel auth-pass " << master_name << ' ' << settings_.server_password << '\n';
     if (!settings_.sentinel_password.empty())
@@ -108,19 +113,27 @@ std::string sentinel_set::tls_settings(std::size_t index) const {
     return text.str();
 }
 
+std::filesystem::path sentinel_set::config_file(std::size_t index) const {
+    return home_ / ("sentinel-" + std::to_string(index) + ".conf");
+}
+
 void sentinel_set::start_sentinel(std::size_t index) {
-    const auto file = home_ / ("sentinel-" + std::to_string(index) + ".conf");
-    std::ofstream{file} << settings_of(index);
+    std::ofstream{config_file(index)} << settings_of(index);
+    start_sentinel_again(index);
+}
+
+void sentinel_set::start_sentinel_again(std::size_t index) {
     auto& instance = sentinels_[index];
     instance.running =
-        process::start({chosen_server(), file.native(), "--sentinel"},
+        process::start({chosen_server(), config_file(index).native(), "--sentinel"},
                        {.output = home_ / ("sentinel-" + std::to_string(index) + ".log"), .directory = home_.path()});
     wait_or_throw(10s, "a sentinel did not start", [&] { return master_reported_by(index) != 0; });
+    // TILT mode suspends a sentinel for 30 s after every pause of 2 s. Redis 6.2 rejects SENTINEL DEBUG.
+    sentinel_command(index, {"SENTINEL", "DEBUG", "TILT-TRIGGER", "3600000"});
+    if (settings_.like_production) return;
     // Shorter periods speed up a failover. Four publish periods must still exceed failover-timeout, because after that
-    // time the other sentinels undo a promotion that has not been announced. TILT mode is disabled because it suspends
-    // a sentinel for 30 s after every pause of 2 s. Redis 6.2 rejects this command and keeps its defaults.
-    sentinel_command(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "1000",
-                             "TILT-TRIGGER", "3600000"});
+    // time the other sentinels undo a promotion that has not been announced.
+    sentinel_command(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "1000"});
 }
 
 std::string sentinel_set::url(std::string_view credentials) const {

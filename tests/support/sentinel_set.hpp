@@ -35,6 +35,8 @@ struct sentinel_set_options {
     std::string sentinel_password{};
     bool through_proxies{false};
     const tls_certificates* tls{nullptr};  // Enables TLS between the nodes and for clients. Must outlive the set.
+    // Gives the servers configuration files and min-replicas-to-write, and keeps the default timing of a failover.
+    bool like_production{false};
 };
 
 class sentinel_set {
@@ -79,6 +81,8 @@ public:
 
     // Sends a command to one sentinel.
     redis_value sentinel_command(std::size_t index, const command_args& words);
+    // Starts a sentinel that has been stopped, with the state that it has saved.
+    void start_sentinel_again(std::size_t index);
     void resume_sentinel(std::size_t index) { sentinels_.at(index).running.resume(); }
     [[nodiscard]] process& sentinel_process(std::size_t index) { return sentinels_.at(index).running; }
 
@@ -96,6 +100,7 @@ private:
     void put_behind_proxies();
     [[nodiscard]] std::string tls_settings(std::size_t index) const;
     [[nodiscard]] std::size_t index_of(std::uint16_t port) const;
+    [[nodiscard]] std::filesystem::path config_file(std::size_t index) const;
     void start_sentinel(std::size_t index);
     [[nodiscard]] std::string settings_of(std::size_t index) const;
     [[nodiscard]] bool is_healthy();

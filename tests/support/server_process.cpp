@@ -33,6 +33,7 @@ std::string ping_reply(const address& where) {
 }  // namespace
 
 server_process::server_process(options settings) : settings_{std::move(settings)} {
+    if (settings_.has_config_file) std::ofstream{home_ / "redis.conf"} << '\n';
     for (int attempt = 0; attempt < 20; ++attempt) {
         port_ = free_port();
         if (settings_.tls != nullptr) tls_port_ = free_port();
@@ -60,6 +61,7 @@ std::vector<std::string> server_process::command_line() const {
                                    "notice",
                                    "--bind",
                                    "127.0.0.1"};
+    if (settings_.has_config_file) words.insert(words.begin() + 1, home_ / "redis.conf");
     if (has_ipv6()) words.emplace_back("::1");  // Redis 6.0 has no syntax for an optional address.
     const auto add = [&words](const std::vector<std::string>& extra) {
         words.insert(words.end(), extra.begin(), extra.end());

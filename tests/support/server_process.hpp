@@ -22,6 +22,7 @@ struct redis_server_options {
     std::string password{};                // --requirepass
     const tls_certificates* tls{nullptr};  // Opens an additional TLS port. Must outlive the server.
     bool tls_client_certificate{false};    // Requires a client certificate on the TLS port.
+    bool has_config_file{false};           // Lets CONFIG REWRITE keep settings across a restart.
 };
 
 class server_process {
@@ -40,6 +41,7 @@ public:
     void freeze() { process_.freeze(); }
     void resume() { process_.resume(); }
     void sigkill() { process_.sigkill(); }
+    void shut_down() { process_.terminate(); }
     void start_again();
     void restart() { sigkill(), start_again(); }
     [[nodiscard]] bool running() { return process_.running(); }

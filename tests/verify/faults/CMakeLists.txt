@@ -1,6 +1,6 @@
 # Fault-injection tests: client processes record a history under faults, and checkers search it for violations.
 add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp
-                                         linearizability.cpp)
+                                         linearizability.cpp service.cpp)
 target_compile_features(tranca_faults_checker PUBLIC cxx_std_20)
 target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support)
 
@@ -12,8 +12,9 @@ target_link_libraries(tranca_faults_client PUBLIC tranca::tranca tranca_faults_c
 
 # The client process, and the runner that starts servers and clients and injects the faults.
 add_executable(tranca_faults_worker worker_main.cpp)
-add_executable(tranca_faults environment.cpp scenarios.cpp controls.cpp nemesis.cpp runner.cpp)
+add_executable(tranca_faults environment.cpp scenarios.cpp controls.cpp maintenance.cpp nemesis.cpp runner.cpp)
 target_link_libraries(tranca_faults PRIVATE fmt::fmt)
+target_compile_definitions(tranca_faults PRIVATE "TRANCA_DOCS_DIRECTORY=\"${PROJECT_SOURCE_DIR}/docs\"")
 add_dependencies(tranca_faults tranca_faults_worker)
 
 foreach(target tranca_faults_checker tranca_faults_client tranca_faults_worker tranca_faults)
@@ -28,8 +29,10 @@ foreach(target tranca_faults_worker tranca_faults)
 endforeach()
 
 # Runs every scenario once. The checkers measure real time, so no other test may run in parallel.
-tranca_add_check(fault_injection tranca_faults --keep "${PROJECT_BINARY_DIR}/fault-histories")
-set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
+set(histories "${PROJECT_BINARY_DIR}/fault-histories")
+tranca_add_check(fault_injection tranca_faults --keep "${histories}" --only "(?!maintenance_).*")
+tranca_add_check(maintenance tranca_faults --keep "${histories}" --only "maintenance_.*" --jobs 2)
+set_tests_properties(fault_injection maintenance PROPERTIES RUN_SERIAL ON)
 
 tranca_add_tests(marketplace_test marketplace_test.cpp)
 tranca_add_tests(transfers_test transfers_test.cpp)

@@ -176,12 +176,23 @@ std::ostream& operator<<(std::ostream& out, const violation& what) {
 
 violations check(const history& all, const rules& by, std::string_view only) {
     static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
-        {"mutual_exclusion", check_exclusion}, {"permit_limit", check_limit},
-        {"increasing_tokens", check_fences},   {"tokens_near_clock", check_clock},
-        {"fenced_access", check_register},     {"no_lost_updates", check_updates},
-        {"bounded_waits", check_waits},        {"truthful_results", check_results},
-        {"no_leaks", check_leftovers},         {"linearizability", check_linearizability},
-        {"no_starvation", check_starvation},   {"no_preventable_overlap", check_preventable_overlaps}};
+        {"mutual_exclusion", check_exclusion},
+        {"permit_limit", check_limit},
+        {"increasing_tokens", check_fences},
+        {"tokens_near_clock", check_clock},
+        {"fenced_access", check_register},
+        {"no_lost_updates", check_updates},
+        {"bounded_waits", check_waits},
+        {"truthful_results", check_results},
+        {"no_leaks", check_leftovers},
+        {"linearizability", check_linearizability},
+        {"no_starvation", check_starvation},
+        {"no_preventable_overlap", check_preventable_overlaps},
+        {"no_lost_leases", check_leases},
+        {"no_lost_commits", check_lost_commits},
+        {"no_extra_commits", check_extra_commits},
+        {"no_avoidable_errors", check_errors},
+        {"bounded_gaps", check_gaps}};
     if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
         throw std::invalid_argument{"unknown checker: " + std::string{only}};
     const evidence of{all, by};

@@ -32,6 +32,8 @@ struct rules {
     bool resends{false};                        // replies can be lost, so a request may be executed twice
     std::optional<milliseconds> overtaking{};   // for a fair lock: how much later a request may be and still win
     std::optional<milliseconds> stale_route{};  // how long after a failover a client may still use the old master
+    std::optional<milliseconds> gap{};    // for maintenance: how long a lock may go unused; also forbids lost leases
+    bool errors_must_be_in_doubt{false};  // only a request that was under way may fail
 };
 
 struct violation {
@@ -58,6 +60,9 @@ struct totals {
     std::int64_t idle_us{0};     // the longest time that a lock was free while a client waited
     std::int64_t stalled_ms{0};  // the time in which the machine stalled
 };
+
+/// Returns what callers have noticed, as a line of text: overlaps, lost leases and commits, errors and the longest gap.
+[[nodiscard]] std::string describe_service(const history& all, const rules& by, const violations& found);
 
 [[nodiscard]] totals totals_of(const history& all, const rules& by);
 

@@ -85,6 +85,10 @@ history fault(const std::string& kind, instant at, std::int64_t target = 0, inst
     return {{.time = at * per_ms, .attempt = kind, .value = length * per_ms, .target = target}};
 }
 
+history event(op what, const std::string& attempt, instant at, phase how = phase::ok) {
+    return {{.time = at * per_ms, .operation = what, .phase = how, .lock = "lock", .attempt = attempt, .lease = 400}};
+}
+
 history joined(const auto&... parts) {
     history lines;
     (lines.insert(lines.end(), parts.begin(), parts.end()), ...);
@@ -106,6 +110,7 @@ example accepts(const char* checker, const char* name, const history& all, const
     return {checker, name, all, by, false};
 }
 
+const rules in_maintenance{.gap = 100ms, .errors_must_be_in_doubt = true};
 const rules with_failovers{.stale_route = 100ms};
 history overlap_around_failover(instant first, instant second) {
     return joined(fault("failover", 200, 0, 100), acquire("a", first, first + 1), acquire("b", second, second + 1));
@@ -251,6 +256,30 @@ const std::vector<example> examples{
     accepts("no_preventable_overlap", "OldMasterUsedUntilTheNextCheck", overlap_around_failover(390, 500),
             with_failovers),
     finds("no_preventable_overlap", "OldMasterUsedForTooLong", overlap_around_failover(410, 500), with_failovers),
+
+    finds("no_lost_leases", "GuardTurnsFalse", event(op::check, "a", 500, phase::failed), in_maintenance),
+    finds("no_lost_leases", "ExtensionFindsNoLock", event(op::extend, "a", 500, phase::failed), in_maintenance),
+    finds("no_lost_leases", "ReleaseFindsNoLock", event(op::release, "a", 500, phase::failed), in_maintenance),
+    accepts("no_lost_leases", "ReleaseIsUnconfirmed", event(op::release, "a", 500, phase::unknown), in_maintenance),
+    accepts("no_lost_leases", "LeaseEndsInAStall",
+            joined(fault("stall", 100, 0, 390), event(op::check, "a", 500, phase::failed)), in_maintenance),
+
+    finds("no_lost_commits", "AcknowledgedCommitIsGone", event(op::commit, "a", 1)),
+    accepts("no_lost_commits", "CommitInDoubtIsGone", event(op::commit, "a", 1, phase::unknown)),
+    finds("no_extra_commits", "CommitAppliedTwice",
+          joined(event(op::commit, "a", 1), event(op::applied, "a", 2), event(op::applied, "a", 3))),
+    finds("no_extra_commits", "FailedCommitApplied",
+          joined(event(op::commit, "a", 1, phase::failed), event(op::applied, "a", 2))),
+    accepts("no_extra_commits", "CommitInDoubtApplied",
+            joined(event(op::commit, "a", 1, phase::unknown), event(op::applied, "a", 2))),
+
+    finds("no_avoidable_errors", "ErrorBeforeSending", event(op::error, "a", 1, phase::failed), in_maintenance),
+    accepts("no_avoidable_errors", "ErrorInDoubt", event(op::error, "a", 1, phase::unknown), in_maintenance),
+
+    finds("bounded_gaps", "LongGapBetweenGrants", joined(acquire("a", 0, 1), acquire("b", 2, 110)), in_maintenance),
+    finds("bounded_gaps", "LockNeverRecovers", joined(acquire("a", 0, 1), busy("b", 110, 111)), in_maintenance),
+    accepts("bounded_gaps", "LongHoldIsNoGap", joined(acquire("a", 0, 1), valid("a", 100), acquire("b", 2, 110)),
+            in_maintenance),
 };
 
 TEST(Checkers, RejectAnUnknownName) {

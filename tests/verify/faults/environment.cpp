@@ -15,6 +15,15 @@ using namespace std::chrono_literals;
 using testing::redis_server;
 using testing::tcp_proxy;
 
+namespace {
+
+std::vector<std::string> acl_user_arguments() {
+    const std::string name = test_environment::acl_user;
+    return {"--user", name, "on", ">" + name, "~*", "+@all"};
+}
+
+}  // namespace
+
 test_environment::test_environment(const environment_settings& settings, std::uint64_t seed)
     : settings_{settings}, random_{seed}, log_{directory_ / "nemesis.history"} {
     start_servers();
@@ -32,12 +41,7 @@ test_environment::test_environment(const environment_settings& settings, std::ui
 void test_environment::start_servers() {
     auto& urls = settings_.load.urls;
     // The ACL user is defined on the command line so that it survives a restart.
-    std::vector<std::string> user{"--user", acl_user, "on", std::string{">"} + acl_user, "~*", "+@all"};
-    const auto add_acl_user = [&](redis_server& target) {
-        testing::command_args command{"ACL", "SETUSER"};
-        command.insert(command.end(), user.begin() + 1, user.end());
-        target.checked_command(command);
-    };
+    auto user = acl_user_arguments();
     switch (settings_.kind) {
     case deployment::separate:
         if (settings_.on_disk) user.insert(user.end(), {"--appendonly", "yes", "--appendfsync", "always"});
@@ -52,18 +56,42 @@ void test_environment::start_servers() {
         add_acl_user(pair_->master());
         add_acl_user(pair_->replica());
         break;
-    case deployment::sentinel:
-        urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
-        for (std::size_t i = 0; i < testing::sentinel_set::size; ++i)
-            add_acl_user(sentinels_->server(i));
-        break;
-    case deployment::cluster:
-        urls = {cluster_.emplace(60s).url()};
-        for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
-            add_acl_user(cluster_->server(i));
+    case deployment::sentinel: start_sentinels(); break;
+    case deployment::cluster: start_cluster();
     }
     for (auto& url : urls)
         url.insert(url.find("//") + 2, std::string{acl_user} + ":" + acl_user + "@");
+}
+
+void test_environment::start_sentinels() {
+    testing::sentinel_set_options options{.through_proxies = true};
+    if (settings_.like_production)
+        options = {.server_password = server_password, .sentinel_password = sentinel_password, .like_production = true};
+    auto url = sentinels_.emplace(options).url();
+    if (settings_.like_production) url += "?sentinel_password=" + options.sentinel_password;
+    settings_.load.urls = {url};
+    for (auto* const each : all_servers())
+        add_acl_user(*each);
+}
+
+void test_environment::start_cluster() {
+    testing::redis_server_options options;
+    if (settings_.like_production)
+        options = {
+            .arguments = {"--masterauth", server_password}, .password = server_password, .has_config_file = true};
+    settings_.load.urls = {cluster_.emplace(60s, nullptr, options).url()};
+    for (std::size_t i = 0; i < settings_.spare_nodes; ++i)
+        servers_.push_back(cluster_->start_node());
+    for (auto* const each : all_servers())
+        add_acl_user(*each);
+}
+
+void test_environment::add_acl_user(redis_server& target) const {
+    auto command = acl_user_arguments();
+    command.front() = "SETUSER";
+    command.insert(command.begin(), "ACL");
+    target.checked_command(command);
+    if (settings_.like_production) target.checked_command({"CONFIG", "REWRITE"});
 }
 
 test_environment::~test_environment() {
@@ -75,16 +103,26 @@ milliseconds test_environment::between(milliseconds min, milliseconds max) {
     return min + milliseconds{below(static_cast<std::size_t>((max - min).count()) + 1)};
 }
 
+std::vector<redis_server*> test_environment::all_servers() {
+    if (pair_) return {&pair_->master(), &pair_->replica()};
+    std::vector<redis_server*> result;
+    for (std::size_t i = 0; sentinels_ && i < testing::sentinel_set::size; ++i)
+        result.push_back(&sentinels_->server(i));
+    for (std::size_t i = 0; cluster_ && i < testing::cluster_set::size; ++i)
+        result.push_back(&cluster_->server(i));
+    for (const auto& each : servers_)
+        result.push_back(each.get());
+    return result;
+}
+
 std::vector<redis_server*> test_environment::masters() {
     if (pair_) return {pair_->master().running() ? &pair_->master() : &pair_->replica()};
     if (sentinels_) return {&sentinels_->master()};
-    std::vector<redis_server*> result;
-    if (cluster_) {
-        for (const auto index : cluster_->master_indices())
-            result.push_back(&cluster_->server(index));
-    }
-    for (const auto& master : servers_)
-        result.push_back(master.get());
+    auto result = all_servers();
+    const auto is_no_master = [](redis_server* node) {
+        return !node->running() || node->raw().info("role") != "master";
+    };
+    if (cluster_) std::erase_if(result, is_no_master);
     return result;
 }
 
@@ -158,6 +196,19 @@ void test_environment::stop_all_clients() {
     }
 }
 
+// Deletes the lists of worker::commit() after reading them, because they would count as leftovers.
+void test_environment::record_applied_commits() {
+    for (auto* const master : masters()) {
+        auto raw = master->raw();
+        for (const auto& key : raw.keys("commits:*")) {
+            const auto list = raw.checked_command({"LRANGE", key, "0", "-1"});
+            for (const auto& id : list.items)
+                log_.write({.operation = op::applied, .attempt = id.text});
+            raw.del(key);
+        }
+    }
+}
+
 // Helper keys, such as fencing token streams and queues, may remain until they expire, but locks may not.
 std::vector<std::string> test_environment::leftovers() {
     std::vector<std::string> result;
@@ -176,6 +227,7 @@ std::vector<std::string> test_environment::leftovers() {
 history test_environment::end() {
     stop_all_clients();
     watcher_ = {};
+    record_applied_commits();
     std::vector<std::string> keys;
     const auto limit = std::min<milliseconds>(settings_.load.ttl, 1s) + 1s;
     const bool is_clean = testing::eventually(limit, [&] { return (keys = leftovers()).empty(); });

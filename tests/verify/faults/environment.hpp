@@ -34,15 +34,19 @@ enum class deployment { separate, replica_pair, sentinel, cluster };
 struct environment_settings {
     deployment kind{deployment::separate};
     std::size_t servers{1};
+    std::size_t spare_nodes{0};  // which have yet to join the Cluster
     std::size_t clients{6};
-    bool on_disk{false};  // appendonly, fsync always
+    bool on_disk{false};          // appendonly, fsync always
+    bool like_production{false};  // Sentinel or Cluster with passwords and configuration files, and without proxies
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };
 
 class test_environment {
 public:
-    static constexpr const char* acl_user = "worker";  // the clients' user name and password
+    static constexpr const char* acl_user = "worker";              // the clients' user name and password
+    static constexpr const char* server_password = "for-servers";  // these two only with like_production
+    static constexpr const char* sentinel_password = "for-sentinels";
 
     test_environment(const environment_settings& settings, std::uint64_t seed);
     ~test_environment();
@@ -65,21 +69,28 @@ public:
     // Used by the faults in nemesis.cpp.
     [[nodiscard]] std::size_t below(std::size_t bound) { return random_() % bound; }
     [[nodiscard]] const workload_settings& load() const { return settings_.load; }
+    [[nodiscard]] std::vector<testing::redis_server*> all_servers();  // including replicas and stopped servers
     [[nodiscard]] std::vector<testing::redis_server*> masters();
     [[nodiscard]] testing::redis_server& server();  // a random master
     [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
+    [[nodiscard]] bool has_sentinels() const { return sentinels_.has_value(); }
     [[nodiscard]] testing::sentinel_set& sentinels() { return *sentinels_; }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
     [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
     void kill_client(std::size_t number);  // sends SIGKILL and starts a replacement
     void stop_client(std::size_t number, milliseconds time);
+    void record_step(const std::string& name) const { log_.write({.attempt = name}); }  // counts as a fault
     void record_failover(instant since) const;  // call it once the new master is known everywhere
 
 private:
     void start_servers();
+    void start_sentinels();
+    void start_cluster();
+    void add_acl_user(testing::redis_server& target) const;
     void start_client(std::size_t number);
     void stop_all_clients();
+    void record_applied_commits();
     [[nodiscard]] std::vector<std::string> leftovers();
     void record_stalls(const std::stop_token& stop) const;
 

@@ -79,16 +79,21 @@ struct idle_span {
     instant from;
     instant length;
 };
-[[nodiscard]] std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit);
+[[nodiscard]] std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t permits);
 
 /// Returns whether the attempts are few enough, and close enough in time, for the linearizability check.
 [[nodiscard]] bool is_searchable(const attempts& of_one_lock);
 
-// The checkers of liveness.cpp and linearizability.cpp; the others are in checker.cpp.
+// The checkers of liveness.cpp, linearizability.cpp and service.cpp; the others are in checker.cpp.
 using reporter = std::function<void(const std::string& lock, instant when, const std::string& text)>;
 void check_waits(const evidence& of, const reporter& report);
 void check_results(const evidence& of, const reporter& report);
 void check_linearizability(const evidence& of, const reporter& report);
 void check_starvation(const evidence& of, const reporter& report);
+void check_leases(const evidence& of, const reporter& report);
+void check_lost_commits(const evidence& of, const reporter& report);
+void check_extra_commits(const evidence& of, const reporter& report);
+void check_errors(const evidence& of, const reporter& report);
+void check_gaps(const evidence& of, const reporter& report);
 
 }  // namespace tranca::faults_test

@@ -18,7 +18,8 @@ namespace tranca::faults_test {
 namespace {
 
 // In the order of the enums.
-constexpr std::array op_names{"acquire", "release", "extend", "check", "access", "nemesis", "leftover"};
+constexpr std::array op_names{"acquire", "release", "extend", "check",   "access",
+                              "commit",  "applied", "error",  "nemesis", "leftover"};
 constexpr std::array phase_names{"invoked", "ok", "failed", "unknown"};
 
 // Presents an enum as its name, so that people can read a history.

@@ -20,8 +20,11 @@ namespace tranca::faults_test {
 /// The kind of a record. Besides lock operations and faults, there are:
 ///
 ///   access    the fenced register was read or written
+///   commit    a commit() has returned or thrown
+///   applied   the write of a commit was found on a master after the run
+///   error     an exception reached the caller, with the phase `unknown` if it was in doubt
 ///   leftover  a key or another resource remained after the run
-enum class op { acquire, release, extend, check, access, nemesis, leftover };
+enum class op { acquire, release, extend, check, access, commit, applied, error, nemesis, leftover };
 
 /// A `failed` operation had no effect, whereas an `unknown` one may have been executed although its reply was lost.
 enum class phase { invoked, ok, failed, unknown };

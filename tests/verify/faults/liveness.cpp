@@ -25,7 +25,8 @@ instant further_paused_time(const evidence& of, const attempts& all, const idle_
 
 }  // namespace
 
-std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit) {
+std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t permits) {
+    const auto limit = std::ranges::any_of(of_one_lock, &attempt::is_permit) ? permits : 1;
     // Each step has a time, the change in held permits and the change in waiters.
     std::vector<std::tuple<instant, std::int64_t, std::int64_t>> steps;
     for (const auto& acquisition : of_one_lock) {

@@ -88,6 +88,7 @@ struct result {
     violations found{};
     std::map<std::string, std::size_t> by_checker{};
     totals sum{};
+    std::string service{};                // what callers noticed, in a maintenance scenario
     std::int64_t detected_ms{-1};         // from the start of the clients to the first violation
     std::vector<std::string> problems{};  // why the scenario failed; empty if it passed
     std::filesystem::path history_file{};
@@ -146,6 +147,7 @@ result run(const scenario& spec, std::uint64_t seed, milliseconds time, const st
     }
     outcome.found = check(records, spec.by);
     outcome.sum = totals_of(records, spec.by);
+    if (spec.by.gap) outcome.service = describe_service(records, spec.by, outcome.found);
     for (const auto& finding : outcome.found)
         ++outcome.by_checker[finding.checker];
     if (!outcome.found.empty())
@@ -175,14 +177,18 @@ std::string text_of(const result& outcome, const scenario& spec) {
                             outcome.sum.grants, static_cast<double>(outcome.sum.idle_us) / 1'000,
                             outcome.sum.stalled_ms, expectation_of(spec), found.empty() ? "nothing found" : found);
     if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
+    if (!outcome.service.empty()) text += "\n       " + outcome.service;
     return text;
 }
 
 class runner {
 public:
     explicit runner(const options& chosen) : chosen_{chosen} {
-        for (const auto& candidate : scenarios())
-            if (std::regex_match(candidate.name, std::regex{chosen.only})) specs_.push_back(candidate);
+        for (const auto& candidate : scenarios()) {
+            if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
+            if (!candidate.is_supported || candidate.is_supported()) specs_.push_back(candidate);
+            else std::cout << "skip   " << candidate.name << ", which this server does not support\n";
+        }
     }
 
     int run_all() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "verify/faults/controls.hpp"
+#include "verify/faults/maintenance.hpp"
 
 namespace tranca::faults_test {
 
@@ -232,6 +233,50 @@ scenario make_resharding(const std::string& kind, milliseconds more_idle) {
     return result;
 }
 
+// A renewed lock survives an outage of two thirds of its TTL. No lock may go unused for longer either, which is how a
+// lost release would show. The timeouts are the library's defaults, so that the errors are those that users would see.
+scenario make_maintenance(const std::string& procedure, deployment where) {
+    static constexpr auto ttl = 15'000ms;
+    static constexpr auto gap = ttl * 2 / 3;
+    scenario result{.name = "maintenance_" + procedure, .by = {.limit = 2, .lateness = gap, .idle = gap, .gap = gap}};
+    result.by.errors_must_be_in_doubt = where == deployment::cluster;
+    result.environment = {.kind = where, .clients = 3, .like_production = true};
+    result.environment.load = {.kind = "mixed",
+                               .threads = mixed_kinds.size() * mixed_tags.size(),
+                               .ttl = ttl,
+                               .wait = 5s,
+                               .hold = 20ms,
+                               .limit = result.by.limit,
+                               .pace = pace::steady,
+                               .command_timeout = 2s};
+    result.script = [procedure](test_environment& env) {
+        std::this_thread::sleep_for(ttl / 3 - 500ms);  // so that the first renewal is due during a failover
+        maintenance::run(env, procedure);
+        std::this_thread::sleep_for(gap + 1s);
+    };
+    return result;
+}
+
+void add_maintenance(std::vector<scenario>& table) {
+    const auto add = [&](const std::string& procedure, deployment where) -> scenario& {
+        return table.emplace_back(make_maintenance(procedure, where));
+    };
+    add("add_shard", deployment::cluster).environment.spare_nodes = 2;
+    add("remove_shard", deployment::cluster).environment.spare_nodes = 2;
+    add("cluster_restart", deployment::cluster);
+    add("cluster_failover", deployment::cluster);
+    add("sentinel_restart", deployment::sentinel);
+    add("sentinel_failover", deployment::sentinel);
+    add("sentinel_lagging", deployment::sentinel);
+    add("sentinel_coordinated", deployment::sentinel).is_supported = maintenance::has_coordinated_failover;
+
+    auto& control = add("sentinel_plain", deployment::sentinel);
+    control.by.exclusion_may_break = true;
+    control.must_violate = {"no_lost_commits"};
+    control.may_violate = {"mutual_exclusion", "permit_limit", "increasing_tokens", "no_lost_updates", "bounded_waits",
+                           "truthful_results", "no_leaks",     "no_lost_leases",    "bounded_gaps"};
+}
+
 std::vector<scenario> make_scenarios() {
     std::vector<scenario> table;
     const auto add = [&](scenario result) -> scenario& { return table.emplace_back(std::move(result)); };
@@ -280,6 +325,7 @@ std::vector<scenario> make_scenarios() {
     // Documented failure modes.
     table.push_back(make_control("naive", "abandoned", controls::abandon_lock, {"no_leaks"}));
     table.push_back(make_control("clock_semaphore", "skew", controls::acquire_with_slow_clock, {"permit_limit"}));
+    add_maintenance(table);
     return table;
 }
 

@@ -24,6 +24,7 @@ struct scenario {
     milliseconds cool_down{0};                        // after the last fault, so that a dead client's lease can expire
     std::function<void(test_environment&)> script{};  // replaces the random faults, as in a control
     environment_settings environment{};
+    std::function<bool()> is_supported{};  // if this returns false, the scenario is skipped
 };
 
 [[nodiscard]] const std::vector<scenario>& scenarios();

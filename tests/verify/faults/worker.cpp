@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include <tranca/error.hpp>
+#include <tranca/renewing_guard.hpp>
 
 namespace tranca::faults_test {
 
@@ -20,13 +20,16 @@ worker::worker(const workload_settings& settings, const workload& load, std::int
       log_{settings.file},
       resource_{settings.resource},
       random_{settings.seed + 7'919 * static_cast<std::uint64_t>(thread)},
+      thread_{static_cast<std::size_t>(thread)},
       prefix_{std::to_string(::getpid()) + "." + std::to_string(thread) + "."} {}
 
 void worker::run() {
     while (!should_exit) {
-        auto next = load_.next(random_);
+        auto next = load_.next(random_, thread_);
         auto held = acquire(std::move(next), next_wait());
-        if (!held.empty()) {
+        if (!held.empty() && turn_->is_renewed) {
+            renew_until_exit(std::move(held));
+        } else if (!held.empty()) {
             work(held);
             leave(held);
         }
@@ -55,6 +58,7 @@ std::string worker::attempt_on(const std::string& name) const { return prefix_ +
 
 milliseconds worker::next_wait() {
     if (settings_.pace == pace::brief) return 0ms;
+    if (settings_.pace == pace::steady) return settings_.wait;
     // Some waits are short, so that their timeout races with a release.
     return below(4) == 0 ? milliseconds{below(60)} : settings_.wait;
 }
@@ -72,6 +76,7 @@ guard worker::acquire(turn next, milliseconds wait) {
     } catch (const error& failure) {
         const auto outcome = failure.in_doubt() ? phase::unknown : phase::failed;
         write({.operation = op::acquire, .phase = outcome, .why = failure.what()});
+        write_error(failure);
         return {};
     }
 }
@@ -87,7 +92,12 @@ void worker::write_grant(const guard& held) {
            .wall = std::chrono::duration_cast<microseconds>(wall).count()});
 }
 
-instant worker::end_of(const guard& held) const {
+void worker::write_error(const error& failure) const {
+    write(
+        {.operation = op::error, .phase = failure.in_doubt() ? phase::unknown : phase::failed, .why = failure.what()});
+}
+
+instant worker::end_of(const auto& held) const {
     const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock never expires
     return (until + (has_bug(injected_bug::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
 }
@@ -97,14 +107,27 @@ void worker::work(guard& held) {
     const auto leaves = clock::now() + microseconds{below(settings_.hold.count() * 1'000)};
     if (below(4) == 0) extend(held);
     do {
-        sleep_for(microseconds{200 + below(800)});
+        sleep_for(microseconds{200 + below(settings_.pace == pace::steady ? 20'000 : 800)});
         check_guard(held);
     } while (clock::now() < leaves && held);
     if (value) access(true, *value + 1);
 }
 
+void worker::renew_until_exit(guard&& acquired) {
+    renewing_guard held{std::move(acquired)};
+    while (held && !should_exit) {
+        write_check(held);
+        sleep_for(100ms);
+    }
+    write_check(held);
+    write({.operation = op::release, .phase = phase::invoked});
+    write_release(held.release());
+}
+
+void worker::check_guard(const guard& held) { write_check(held); }
+
 // The time is read first, so that a guard recorded as valid was certainly valid at that time.
-void worker::check_guard(const guard& held) {
+void worker::write_check(const auto& held) const {
     write({.time = now(),
            .operation = op::check,
            .phase = held ? phase::ok : phase::failed,
@@ -118,6 +141,23 @@ void worker::extend(guard& held) {
         else write({.operation = op::extend, .phase = phase::failed});
     } catch (const error& failure) {
         write({.operation = op::extend, .phase = phase::unknown, .why = failure.what()});
+        write_error(failure);
+    }
+}
+
+// Appends the attempt's ID to a list, in which test_environment::end() later looks for it.
+void worker::commit(guard& held) {
+    const auto& name = turn_->names.front();
+    write({.operation = op::release, .phase = phase::invoked});
+    try {
+        held.commit({{"RPUSH", "commits:" + name, attempt_on(name)}});
+        write({.operation = op::commit, .phase = phase::ok});
+        write_release(release_result::released);
+    } catch (const error& failure) {
+        write({.operation = op::commit, .phase = failure.in_doubt() ? phase::unknown : phase::failed});
+        write_error(failure);
+        const auto result = held.release();
+        write_release(failure.in_doubt() ? release_result::unknown : result);  // The commit may have released the lock.
     }
 }
 
@@ -133,6 +173,7 @@ std::optional<std::int64_t> worker::access(bool writes, std::int64_t value) {
 
 void worker::leave(guard& held) {
     if (settings_.pace == pace::dense && below(64) == 0) abandon(held);
+    else if (turn_->commits) commit(held);
     else release(held);
 }
 
@@ -152,6 +193,10 @@ void worker::release(guard& held) {
     } else {
         result = held.release();
     }
+    write_release(result);
+}
+
+void worker::write_release(release_result result) const {
     const bool is_done = result == release_result::released || has_bug(injected_bug::hides_the_loss);
     const bool is_unknown = result == release_result::unknown;
     write({.operation = op::release, .phase = is_done ? phase::ok : is_unknown ? phase::unknown : phase::failed});
@@ -160,6 +205,7 @@ void worker::release(guard& held) {
 void worker::pause() {
     if (settings_.pace == pace::dense) return sleep_for(microseconds{below(1'500)});
     if (settings_.pace == pace::brief) return sleep_for(microseconds{2'000 + below(6'000)});
+    if (settings_.pace == pace::steady) return sleep_for(milliseconds{below(100)});
     constexpr instant round = 250 * per_ms;  // all clients come back at the same time
     const auto next = (now() / round + 1) * round + below(4 * per_ms);
     while (!should_exit && now() < next)

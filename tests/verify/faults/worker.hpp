@@ -4,6 +4,8 @@
 #include <atomic>
 #include <random>
 
+#include <tranca/error.hpp>
+
 #include "verify/faults/fenced_register.hpp"
 #include "verify/faults/history.hpp"
 #include "verify/faults/workload.hpp"
@@ -34,9 +36,14 @@ private:
     [[nodiscard]] std::string attempt_on(const std::string& name) const;
     [[nodiscard]] milliseconds next_wait();
     void write_grant(const guard& held);
-    [[nodiscard]] instant end_of(const guard& held) const;
+    void write_error(const error& failure) const;
+    void write_release(release_result result) const;
+    [[nodiscard]] instant end_of(const auto& held) const;
+    void write_check(const auto& held) const;
     void work(guard& held);
+    void renew_until_exit(guard&& acquired);
     void extend(guard& held);
+    void commit(guard& held);
     void leave(guard& held);
     void pause();
 
@@ -45,6 +52,7 @@ private:
     history_writer log_;
     register_client resource_;
     std::mt19937_64 random_;
+    std::size_t thread_;
     std::string prefix_;
     std::optional<turn> turn_;
     std::uint64_t count_{0};  // number of attempts so far

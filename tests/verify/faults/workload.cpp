@@ -34,7 +34,8 @@ void each_field(workload_settings& settings, const auto& use) {
 
 std::string with_options(const std::string& url, const workload_settings& settings) {
     const auto timeout = std::to_string(settings.command_timeout.count()) + "ms";
-    auto result = url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout;
+    auto result =
+        url + (url.find('?') == url.npos ? '?' : '&') + "command_timeout=" + timeout + "&connect_timeout=" + timeout;
     if (settings.check_every > 0ms) result += "&check_every=" + std::to_string(settings.check_every.count()) + "ms";
     return result;
 }
@@ -73,28 +74,36 @@ workload::workload(const workload_settings& settings)
     if (settings.kind.ends_with("redlock")) masters_ = quorum_of(settings);
 }
 
-turn workload::next(std::mt19937_64& random) const {
+turn workload::next(std::mt19937_64& random, std::size_t thread) const {
+    std::string kind = settings_.kind;
     std::string name = "thing";
+    if (kind == "mixed") {
+        kind = mixed_kinds.at(thread % mixed_kinds.size());
+        name = kind + mixed_tags.at(thread / mixed_kinds.size());
+    }
     if (settings_.pace == pace::brief) name += std::to_string(now() / (25 * per_ms));
-    const bool reads = settings_.kind == "read_write" && random() % 3 != 0;
+    const bool reads = kind == "read_write" && random() % 3 != 0;
     if (reads) {
         const read_write_lock lock{redis_, name, {settings_.ttl}};
         return {
             .names = {name}, .lock = std::make_shared<read_lock>(lock.read()), .ttl = settings_.ttl, .shared = true};
     }
-    const auto names = settings_.kind == "multi_lock" ? some_names(name, random) : std::vector{name};
-    return make_turn(names, settings_.ttl, settings_.limit);
+    const auto names = kind == "multi_lock" ? some_names(name, random) : std::vector{name};
+    auto result = make_turn(kind, names, settings_.ttl, settings_.limit);
+    result.is_renewed = kind == "renewed";
+    result.commits = kind == "committed";
+    return result;
 }
 
-turn workload::make_turn(const std::vector<std::string>& names, milliseconds ttl, std::int64_t limit) const {
-    const auto& kind = settings_.kind;
+turn workload::make_turn(const std::string& kind, const std::vector<std::string>& names, milliseconds ttl,
+                         std::int64_t limit) const {
     const auto& name = names.front();
     const auto turn_on = [&]<class Lock>(const Lock& lock) {
         return turn{
             .names = names, .lock = std::make_shared<Lock>(lock), .ttl = ttl, .is_permit = kind.ends_with("semaphore")};
     };
     if (kind == "naive") return turn_on(naive_lock{redis_, name});
-    if (kind == "px") return turn_on(px_lock{redis_, name, {ttl}});
+    if (kind == "px" || kind == "renewed" || kind == "committed") return turn_on(px_lock{redis_, name, {ttl}});
     if (kind == "fenced") return turn_on(fenced_lock{redis_, name, {ttl}});
     if (kind == "fifo") return turn_on(fifo_lock{redis_, name, {ttl}});
     if (kind == "read_write") return turn_on(read_write_lock{redis_, name, {ttl}}.write());

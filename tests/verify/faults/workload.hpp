@@ -1,9 +1,10 @@
 // The settings of a client, and the locks that it acquires.
 //
 //     const workload load{{.kind = "atomic_semaphore", .urls = {url}, .limit = 3}};
-//     const turn next = load.next(random);
+//     const turn next = load.next(random, 0);
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -21,7 +22,8 @@ namespace tranca::faults_test {
 ///   dense   The lock is always contended.
 ///   sparse  Clients arrive in bursts, so that a later client cannot make up for a lost wakeup.
 ///   brief   Clients do not wait and the name changes every 25 ms, which keeps the linearizability check small.
-enum class pace { dense, sparse, brief };
+///   steady  Clients always wait, and rest between their turns, so that many threads can run for minutes.
+enum class pace { dense, sparse, brief, steady };
 
 /// A deliberate client bug that the checkers must detect.
 enum class injected_bug {
@@ -35,7 +37,7 @@ enum class injected_bug {
 };
 
 struct workload_settings {
-    std::string kind{"px"};  // one of those in workload::make_turn()
+    std::string kind{"px"};  // one of those in workload::make_turn(), or "mixed"
     std::vector<std::string> urls{};
     std::string file{};      // the history file
     std::string resource{};  // socket of the fenced register
@@ -56,13 +58,20 @@ struct workload_settings {
 [[nodiscard]] std::string settings_to_line(workload_settings settings);
 [[nodiscard]] workload_settings settings_from_line(const std::string& line);
 
+/// In the workload "mixed", each thread of a client keeps to one kind of lock and one hash tag. The tags belong to the
+/// three masters of a cluster_set, and to their first 40 slots, which a fourth master takes over.
+inline constexpr std::array mixed_kinds{"px", "fifo", "read_write", "atomic_semaphore", "renewed", "committed"};
+inline constexpr std::array mixed_tags{"{awi}", "{aej}", "{anq}"};
+
 /// The lock for one acquisition.
 struct turn {
     std::vector<std::string> names;
     std::shared_ptr<const acquirable> lock;
     milliseconds ttl;
-    bool is_permit{false};  // true for a semaphore
-    bool shared{false};     // true for a reader
+    bool is_permit{false};   // true for a semaphore
+    bool shared{false};      // true for a reader
+    bool is_renewed{false};  // held by a renewing_guard until the client exits
+    bool commits{false};     // ends with commit() instead of release()
 };
 
 /// Chooses the turns of a client. All of its threads share one connection, and so wait in its local queues.
@@ -70,13 +79,14 @@ class workload {
 public:
     explicit workload(const workload_settings& settings);
 
-    [[nodiscard]] turn next(std::mt19937_64& random) const;
+    [[nodiscard]] turn next(std::mt19937_64& random, std::size_t thread) const;
     /// Returns a turn that only one client can hold at a time. Semaphores have a single permit.
-    [[nodiscard]] turn exclusive_turn(milliseconds ttl) const { return make_turn({"thing"}, ttl, 1); }
+    [[nodiscard]] turn exclusive_turn(milliseconds ttl) const { return make_turn(settings_.kind, {"thing"}, ttl, 1); }
     void command(const arguments& name_and_arguments) const { redis_.command(name_and_arguments); }
 
 private:
-    [[nodiscard]] turn make_turn(const std::vector<std::string>& names, milliseconds ttl, std::int64_t limit) const;
+    [[nodiscard]] turn make_turn(const std::string& kind, const std::vector<std::string>& names, milliseconds ttl,
+                                 std::int64_t limit) const;
 
     workload_settings settings_;
     connection redis_;
