@@ -32,10 +32,25 @@ const std::map<std::string, std::string> procedures{
     {"sentinel_lagging", R"(
         server "${servers[1]}" CLIENT PAUSE 3600000 WRITE
         server "${servers[0]}" PUBLISH lag 1
-        sentinel_failover &
-        wait $! && exit 1
+        [[ $(sentinel_failover 2>&1) == *'Timed out: '*has_offset* ]]
         server "${servers[1]}" CLIENT UNPAUSE
         has_role "${servers[0]}" master)"},
+    // The sentinels replace the paused master while the procedure waits for that replica, so the pause must not end.
+    {"sentinel_overtaken", R"(
+        server "${servers[1]}" CLIENT PAUSE 3600000 WRITE
+        server "${servers[0]}" PUBLISH lag 1
+        has_offset() {
+            for_all "${sentinels[*]}" sentinel SET down-after-milliseconds 500
+            await 120 for_all "${sentinels[*]}" has_replaced "${servers[0]}"
+            for_all "${sentinels[*]}" sentinel SET down-after-milliseconds 3600000
+            false
+        }
+        trace=$(set -x; sentinel_failover 2>&1) && exit 1
+        [[ $trace == *'CLIENT PAUSE'* && $trace != *'CLIENT UNPAUSE'* ]]
+        stop_node "${servers[0]}"
+        server "${servers[1]}" CLIENT UNPAUSE
+        start_node "${servers[0]}"
+        await 300 sentinel_ready)"},
     {"sentinel_coordinated", R"(
         coordinated_failover
         has_role "${servers[0]}" slave)"},
@@ -58,6 +73,9 @@ const std::map<std::string, std::string> procedures{
         has_role "${servers[7]}" slave)"},
     {"remove_shard", R"(
         add_shard "${servers[0]}" "${servers[6]}" "${servers[7]}" 0.03
+        remove_shard "${servers[0]}" 127.0.0.1:1 "${servers[7]}" &
+        wait $! && exit 1
+        has_role "${servers[0]}" master
         remove_shard "${servers[0]}" "${servers[6]}" "${servers[7]}"
         ((${#stopped[@]} == 2 && $(nodes "${servers[0]}" | wc -l) == 6)))"}};
 
@@ -70,7 +88,7 @@ server_cli() {{ REDISCLI_AUTH={server_password} {cli} "$@"; }}
 sentinel_cli() {{ REDISCLI_AUTH={sentinel_password} {cli} "$@"; }}
 stop_node() {{ echo "stop ${{1##*:}}" >&3; read -r -u 3; stopped[$1]=yes; }}
 start_node() {{ echo "start ${{1##*:}}" >&3; read -r -u 3; }}
-master_name={master_name} sentinels=({sentinels}) servers=({servers})
+master_name={master_name} sentinels=({sentinels}) servers=({servers}) check_every=1
 declare -A stopped=()
 )";
 

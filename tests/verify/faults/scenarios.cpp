@@ -268,6 +268,8 @@ void add_maintenance(std::vector<scenario>& table) {
     add("sentinel_restart", deployment::sentinel);
     add("sentinel_failover", deployment::sentinel);
     add("sentinel_lagging", deployment::sentinel);
+    // The sentinels decide how long their own failover takes.
+    add("sentinel_overtaken", deployment::sentinel).may_violate = {"bounded_waits", "bounded_gaps", "no_lost_leases"};
     add("sentinel_coordinated", deployment::sentinel).is_supported = maintenance::has_coordinated_failover;
 
     auto& control = add("sentinel_plain", deployment::sentinel);
