@@ -319,6 +319,19 @@ TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
     EXPECT_EQ(failure.in_doubt(), !starts_with_a_read);
 }
 
+// The server rejects the retry but accepts the cleanup, which the first claim has not preceded yet.
+TYPED_TEST(Primitive, StaysInDoubtIfAClaimTimesOutAndItsRetryIsRejected) {
+    const auto hurried = this->make_on(connection{options_for(this->proxy.where(), 500ms)});
+    hurried.acquire().release();
+    const bool has_helper_lock = std::is_same_v<TypeParam, guarded_semaphore>;
+    this->proxy.hold(has_helper_lock ? named("SET") : this->grant());
+    auto failure = std::async(std::launch::async, [&] { return error_of([&] { return hurried.try_acquire(); }); });
+    ASSERT_TRUE(this->proxy.wait_until_held(generous_timeout));
+    const fault claims_rejected{[&] { this->server.checked_command({"ACL", "SETUSER", "default", "+@all"}); }};
+    this->server.checked_command({"ACL", "SETUSER", "default", "-set", "-setnx", "-zadd"});
+    EXPECT_TRUE(failure.get().in_doubt());
+}
+
 TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
     auto held = this->direct.acquire();
     this->server.restart();

@@ -30,7 +30,7 @@ TRANCA_INLINE guard server_primitive::claim_with_retries(lock_wait* wait, recove
         return retries.run([&] { return claim_once(wait); });
     } catch (const error& failure) {
         // After a timeout, the claim may still arrive later than its cleanup.
-        const bool is_cleaned_up = store().unconfirmed().empty() && failure.reason() != errc::timeout;
+        const bool is_cleaned_up = store().unconfirmed().empty() && !retries.may_run_later();
         if (is_cleaned_up) throw with_effect(failure, effect::none);
         throw;
     }

@@ -49,6 +49,8 @@ public:
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return policy_.outcome(); }
 
+    [[nodiscard]] bool may_run_later() const noexcept { return policy_.may_run_later(); }
+
 private:
     void on_success();
     [[nodiscard]] bool on_failure(const error& failure);

@@ -36,6 +36,7 @@ public:
     [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
         const auto reason = failure.reason();
         if (failure.in_doubt()) outcome_ = effect::in_doubt;
+        if (failure.in_doubt() && reason == errc::timeout) may_run_later_ = true;
         if (kind_ == operation::application_script) return step::give_up;
         if (!can_reconnect_ || (failure.in_doubt() && !tolerates_doubt(reason))) return step::give_up;
         if (reason == errc::try_again) return elapsed < longest_migration ? step::pause : step::give_up;
@@ -53,6 +54,9 @@ public:
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return outcome_; }
 
+    /// Returns whether a request has timed out, so that it may reach the server even after those that have followed it.
+    [[nodiscard]] bool may_run_later() const noexcept { return may_run_later_; }
+
 private:
     static constexpr std::chrono::seconds longest_migration{1};
 
@@ -64,6 +68,7 @@ private:
     bool can_reconnect_;
     bool has_timed_out_;
     bool has_retried_ = false;
+    bool may_run_later_ = false;
     effect outcome_ = effect::none;
 };
 
