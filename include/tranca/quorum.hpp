@@ -36,8 +36,8 @@ struct master_list : std::vector<connection> {
 ///
 /// A quorum is a thread-safe handle, as a connection is. Create it once, because its first request in each process
 /// starts a thread for each master. Its last copy, lock or guard waits for the requests that are still under way, which
-/// takes a timeout if a master is silent. Those threads may reconnect after a call has returned, and a child that is
-/// forked during their DNS resolution or TLS handshake may hang in its own.
+/// takes a timeout if a master is silent, and longer if its DNS resolution hangs. Those threads may reconnect after a
+/// call has returned, and a child that is forked during their DNS resolution or TLS handshake may hang in its own.
 ///
 /// If the quorum is never destroyed, as in a static lockable, what its adapters refer to must not be destroyed either.
 class quorum {

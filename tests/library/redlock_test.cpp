@@ -205,6 +205,52 @@ TEST_F(Redlock, PausesLongerAfterASplitVote) {
     EXPECT_LE(nodes[0].proxy.commands(named("SET")), 10U);
 }
 
+TEST_F(Redlock, WaitsForFarMastersToDecideASplitVote) {
+    occupy(first(1));
+    delay(last(2), 70ms);
+    for (int i = 0; i < 3; ++i) {
+        EXPECT_TRUE(lock.try_acquire());
+        std::this_thread::sleep_for(1s);
+    }
+}
+
+TEST_F(Redlock, VotesAgainWithoutAWaitIfItsRivalsHaveWithdrawn) {
+    lock.acquire().release();
+    for (const bool is_wait : {false, true}) {
+        ASSERT_TRUE(keys_become("00000"));
+        occupy(last(3));
+        delay(last(3), 100ms);
+        const auto withdrawal = call_after(50ms, [&] { run_on(last(3), {"DEL", lock_key}); });
+        EXPECT_TRUE(is_wait ? lock.try_acquire_for(0s) : lock.try_acquire());
+        heal(nodes);
+    }
+}
+
+TEST_F(Redlock, VotesOnceOnAHeldLockAndAtMostFiveTimes) {
+    occupy(last(3));
+    delay(last(3), 20ms);
+    EXPECT_TRUE(lock.try_acquire().empty());
+    EXPECT_EQ(nodes[0].proxy.commands("SET"), 1U);
+
+    run_on(last(2), {"DEL", lock_key});
+    heal(last(2));
+    const auto one_full = out_of_memory(nodes[3].server), another_full = out_of_memory(nodes[4].server);
+    EXPECT_TRUE(lock.try_acquire().empty());
+    EXPECT_EQ(nodes[0].proxy.commands("SET"), 6U);
+}
+
+TEST_F(Redlock, KeepsNoQueriesForASilentMaster) {
+    occupy(first(3));
+    silence(last(1));
+    delay(first(3), 20ms);
+    for (int i = 0; i < 20; ++i)
+        EXPECT_TRUE(lock.try_acquire().empty());
+    heal(nodes);
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(nodes[3].proxy.commands(matching_regex("return not")), 20U);
+    EXPECT_EQ(nodes[4].proxy.commands(matching_regex("return not")), 0U);
+}
+
 TEST_F(Redlock, KeepsNoBacklogForASilentMaster) {
     nodes[0].proxy.hold(any_command());
     lock.acquire().release();
@@ -241,6 +287,40 @@ TEST_F(Redlock, RepeatsAFailedReleaseBeforeItsNextRequest) {
     heal(nodes);
     EXPECT_TRUE(lock.try_acquire());
     EXPECT_TRUE(keys_become("00000"));
+}
+
+TEST_F(Redlock, CatchesUpOnManyFailedReleasesInShortPipelines) {
+    std::vector<guard> guards;
+    for (int i = 0; i < 200; ++i)
+        guards.push_back(redlock{masters, "job" + std::to_string(i), {1h}}.acquire());
+    const auto has_keys = [&](int count) { return nodes[0].server.command({"DBSIZE"}) == count; };
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return has_keys(200); }));
+    disconnect(first(1));
+    guards.clear();
+    std::this_thread::sleep_for(1s);
+
+    heal(nodes);
+    nodes[0].proxy.forget_commands();
+    nodes[0].proxy.hold_reply(any_command());
+    const auto held = lock.acquire();
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(nodes[0].proxy.commands("EVAL"), 32U);
+    nodes[0].proxy.forward_held();
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return has_keys(1); }));
+}
+
+TEST_F(Redlock, SpendsLittleOnAMasterThatRejectsWrites) {
+    for (const auto reject : {disk_error, demoted}) {
+        const auto outage = reject(nodes[0].server);
+        const auto connections = nodes[0].proxy.connections_seen();
+        nodes[0].proxy.forget_commands();
+        for (int i = 0; i < 200; ++i) {
+            lock.acquire().release();
+            std::this_thread::sleep_for(10ms);
+        }
+        EXPECT_LE(nodes[0].proxy.commands().size(), 2 * 200U);
+        EXPECT_LE(nodes[0].proxy.connections_seen() - connections, 100U);
+    }
 }
 
 TEST_F(Redlock, SendsNoWonClaimToAMasterThatHasJustFailed) {
@@ -288,6 +368,53 @@ TEST_F(Redlock, IsNotRestoredByAnExtensionOfAMinority) {
         held.abandon();
     }
     EXPECT_EQ(keys(), "00011");
+}
+
+// What the holder sends while it is cut off arrives after an operator has deleted its keys. A rival may have had the
+// lock by then.
+TEST_F(Redlock, IsNotRestoredByAnUndecidedExtension) {
+    std::vector<std::string> urls;
+    for (const auto& each : nodes)
+        urls.push_back(each.proxy.url() + "?command_timeout=200ms");
+    auto held = acquire_everywhere({quorum{urls}, "thing", {1h}});
+    silence(nodes);
+    EXPECT_THROW(static_cast<void>(held.extend()), error);
+    run_on(nodes, {"DEL", lock_key});
+    std::this_thread::sleep_for(1s);
+    heal(nodes);
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(keys(), "00000");
+    EXPECT_FALSE(held.extend());
+}
+
+TEST_F(Redlock, RestoresItsKeyOnceAWaiterHasWithdrawn) {
+    auto held = acquire_everywhere(lock);
+    occupy(first(1));
+    EXPECT_TRUE(held.extend());
+    std::this_thread::sleep_for(50ms);
+    run_on(first(1), {"DEL", lock_key});
+    EXPECT_TRUE(keys_become("11111"));
+}
+
+TEST_F(Redlock, GivesUpARestoreThatMeetsALastingKey) {
+    auto held = acquire_everywhere(lock);
+    occupy(first(1));
+    EXPECT_TRUE(held.extend());
+    std::this_thread::sleep_for(5s);
+    EXPECT_EQ(nodes[0].proxy.commands(matching_regex("'NX'")), 16U);
+}
+
+TEST_F(Redlock, RestoresNoKeyAfterItsRelease) {
+    auto held = acquire_everywhere(lock);
+    occupy(first(1));
+    nodes[0].proxy.hold_reply(matching_regex("'NX'"));
+    EXPECT_TRUE(held.extend());
+    ASSERT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
+    held.release();
+    run_on(first(1), {"DEL", lock_key});
+    nodes[0].proxy.forward_held();
+    std::this_thread::sleep_for(1s);
+    EXPECT_EQ(keys(), "00000");
 }
 
 TEST_F(Redlock, RejectsALateExtensionOfAGuard) {
@@ -387,7 +514,7 @@ TEST_F(Redlock, GivesNoFenceUnlessAMajorityRecordsItUnderTheLock) {
         EXPECT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
         run_on(first(1), between_the_rounds);
         nodes[0].proxy.forward_held();
-        EXPECT_TRUE(attempt.get().empty());
+        EXPECT_GT(attempt.get().fence().value(), detail::fence_of(time + "-2")) << "the token of a second vote";
         EXPECT_TRUE(keys_become("00000"));
     }
 }

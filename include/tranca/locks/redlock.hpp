@@ -7,6 +7,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
+#include <utility>
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_wait.hpp>
@@ -27,6 +29,9 @@ inline namespace TRANCA_ABI {
 /// reject commit() and transaction(). Extend a detached token while a tenth of its TTL is left, because that is how
 /// long the masters have to confirm it before extend() counts the lock as lost. Do not rely on a token after its
 /// release() has failed, because the quorum repeats that release.
+///
+/// Rivals that ask at the same moment can split the vote so that nobody wins. try_acquire() then votes again after a
+/// short pause, up to five times in all, so it is unlikely but possible that all of them find a free lock busy.
 ///
 /// **Failure mode:** a master that forgets the key, or whose clock jumps ahead, can give a second client a majority.
 /// **Keep a master that has lost its data down for the longest TTL**, or use `appendfsync always`.
@@ -57,12 +62,34 @@ public:
 private:
     [[nodiscard]] const detail::majority_store& store() const noexcept { return store_as<detail::majority_store>(); }
 
+    struct outcome {
+        guard held;
+        std::optional<clock::duration> split_after;  // How long the vote has taken, if it was lost despite some grants.
+    };
+
+    // After a split vote, rivals that retry soon keep passing the masters around in groups too small to win. A wait
+    // therefore backs off. A caller without time to wait votes again only if its rivals have withdrawn too.
     guard attempt(detail::lock_wait* wait) const override {
+        constexpr int max_votes = 5;
         store().check_permissions();
-        return detail::with_one_retry([&] { return run_algorithm(wait); });
+        for (int votes = 1;; ++votes) {
+            auto result = detail::with_one_retry([this] { return run_algorithm(); });
+            if (!result.split_after) return std::move(result.held);
+
+            const auto backoff =
+                detail::with_jitter(std::min<clock::duration>(16 * *result.split_after, milliseconds{1'000}));
+            if (wait != nullptr && wait->has_time_left()) {
+                wait->delay_next_poll(backoff);
+                return {};
+            }
+            if (votes == max_votes) return {};
+            const bool is_free = store().is_free();
+            if (!is_free) return {};
+            std::this_thread::sleep_for(backoff / 4);
+        }
     }
 
-    guard run_algorithm(detail::lock_wait* wait) const {
+    outcome run_algorithm() const {
         // Step 1: note the time.
         const auto start = clock::now();
         const auto lease_end = store().new_lease_end();
@@ -81,23 +108,20 @@ private:
         if (votes.is_won()) {
             guard held = make_guard(owner, lease_end, fence);
             require_unexpired(held);
-            return held;
+            return {std::move(held), std::nullopt};
         }
 
         // Step 5: otherwise, release it wherever it may have been set.
         const auto elapsed = clock::now() - start;
         store().masters.withdraw(claims, store().release_request(owner));
         if (!votes.is_answered()) throw votes.no_majority();
-
-        // After a split vote, rivals that retry soon keep passing the masters around in groups too small to win.
         const bool is_split = claims.count(detail::vote::yes) > 0;
-        const auto retry_delay = std::min<clock::duration>(16 * elapsed, milliseconds{1'000});
-        if (is_split && wait != nullptr) wait->delay_next_poll(detail::with_jitter(retry_delay));
+        if (is_split) return {guard{}, elapsed};
         return {};
     }
 
     [[nodiscard]] arguments claim_command(const std::string& owner) const {
-        if (!fences_key_) return store().set_command(owner);
+        if (!fences_key_) return {"SET", main_key(), owner, "NX", "PX", store().ttl_ms};
         return {"EVAL", detail::fenced_claim_script(), 2, main_key(), *fences_key_, owner, store().ttl_ms};
     }
 

@@ -44,6 +44,8 @@ public:
 
     [[nodiscard]] bool is_over() const { return has_timed_out_ || limit_.is_stopped(); }
 
+    [[nodiscard]] bool has_time_left() const { return limit_.time_left() > milliseconds::zero(); }
+
     [[nodiscard]] ticket* place() noexcept { return ticket_ ? &*ticket_ : nullptr; }
 
     void delay_next_poll(clock::duration at_least) noexcept { delay_ = at_least; }

@@ -34,12 +34,14 @@ public:
         : holder_store(shared, {checked_key(options.prefix, name)}, lease_terms{options.ttl, options.margin}),
           masters(*shared) {}
 
-    [[nodiscard]] arguments set_command(const std::string& owner) const {
-        return {"SET", key, owner, "NX", "PX", ttl_ms};
-    }
-
     [[nodiscard]] quorum_request release_request(const std::string& owner) const {
         return {request_kind::release, owner, {"EVAL", check_and_delete, 1, key, owner}};
+    }
+
+    /// Returns whether the first majority to answer has no key, so that nobody holds the lock or is about to win it.
+    [[nodiscard]] bool is_free() const {
+        return masters.ask({request_kind::query, {}, {"EVAL", "return not redis.call('GET', KEYS[1])", 1, key}})
+            .is_won();
     }
 
     /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request.
@@ -64,6 +66,17 @@ public:
     quorum_state& masters;
 
 private:
+    // Sets the holder's key on the masters that have not confirmed an extension, because a rolling restart would
+    // otherwise wear its majority down. Only a won extension allows that. After an undecided one, it could revive a
+    // lock that someone else has held in between.
+    void restore_key(const std::string& owner, const tally& extension) const {
+        constexpr std::string_view set_if_absent = R"lua(
+redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
+return redis.call('GET', KEYS[1]) == ARGV[1]
+)lua";
+        masters.tell_others(extension, {request_kind::restore, owner, {"EVAL", set_if_absent, 1, key, owner, ttl_ms}});
+    }
+
     // An extension counts only before the old lease ends. After that, a delayed claim could confirm it on a master
     // that another holder has had in between. A detached token must have a tenth of its TTL left, as redlock says.
     std::chrono::nanoseconds run_extension(const std::string& owner,
@@ -76,9 +89,7 @@ private:
             if (!votes.is_won() && !votes.is_denied()) throw votes.no_majority();
             const auto now = os::time_with_suspensions();
             if (votes.is_denied() || now >= deadline) return now;
-
-            // Without taking the other masters, a rolling restart would wear the majority down.
-            masters.tell_others(votes, {request_kind::upkeep, owner, set_command(owner)});
+            restore_key(owner, votes);
             return new_end;
         });
     }

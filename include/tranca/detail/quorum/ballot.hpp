@@ -25,19 +25,16 @@ struct ballot {
         changed.notify_one();
     }
 
-    /// Throws for an error or an unexpected reply.
-    void record(std::size_t master, const reply& answer) {
-        if (answer.is_error()) throw hiredis::to_error(answer.text());
-        const int type = answer.native_handle().type;
-        if (type == REDIS_REPLY_STRING) {
-            result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
-            record(master, vote::yes);
-        } else if (type == REDIS_REPLY_INTEGER && to_ownership(answer.integer()) == ownership::foreign) {
-            result.has_other_owner = true;
-            record(master, vote::no);
-        } else {
-            record(master, answer.succeeded() ? vote::yes : vote::no);
-        }
+    /// Records the vote that a reply stands for. Returns the failure if the reply is an error or makes no sense.
+    std::optional<error> record(std::size_t master, const reply& answer) noexcept try {
+        record(master, vote_in(answer));
+        return std::nullopt;
+    } catch (const error& failure) {
+        record(master, vote::failed, failure);
+        return failure;
+    } catch (...) {
+        record(master, vote::failed);  // Without memory, the vote fails without an error.
+        return std::nullopt;
     }
 
     [[nodiscard]] bool is_decided() const noexcept { return !result.needs_more_votes(request.kind); }
@@ -46,6 +43,24 @@ struct ballot {
     const clock::time_point start = clock::now();
     tally result;
     std::condition_variable changed;
+
+private:
+    [[nodiscard]] vote vote_in(const reply& answer) {
+        const int type = answer.native_handle().type;
+        if (type == REDIS_REPLY_STRING) {
+            result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
+            return vote::yes;
+        }
+        const bool is_overwritten = answer.is_error() && request.kind != request_kind::claim &&
+                                    classify_error_reply(answer.text()) == errc::wrong_type;
+        const bool is_foreign = type == REDIS_REPLY_INTEGER && to_ownership(answer.integer()) == ownership::foreign;
+        if (is_overwritten || is_foreign) {
+            result.has_other_owner = true;
+            return vote::no;
+        }
+        if (answer.is_error()) throw hiredis::to_error(answer.text());
+        return answer.succeeded() ? vote::yes : vote::no;
+    }
 };
 
 }  // namespace detail

@@ -27,6 +27,11 @@ struct quorum_state::links {
         throw error(errc::no_resources, failure.what());
     }
 
+    void cancel(const ballot& unwanted) noexcept {
+        for (auto& each : all)
+            each.cancel(unwanted);
+    }
+
     // Returns since when all masters that have not voted have been silent. That may be long before this request, so a
     // silent master does not delay every split vote.
     [[nodiscard]] clock::time_point silent_since(const ballot& sent) const noexcept {
@@ -36,9 +41,18 @@ struct quorum_state::links {
         return (std::min)(latest, sent.start);
     }
 
-    // The deadline is computed anew after each wait, because a master may have ended its silence.
+    // Returns how long the slowest master that has not voted usually takes, up to a limit.
+    [[nodiscard]] clock::duration longest_round_trip(const ballot& sent) const noexcept {
+        clock::duration longest{};
+        for (std::size_t i = 0; i < all.size(); ++i)
+            if (sent.result.votes[i] == vote::pending) longest = (std::max)(longest, all[i].round_trip());
+        return std::min<clock::duration>(longest, milliseconds{250});
+    }
+
+    // A request can take two round trips, because it may have to wait for the pipeline ahead of it. The deadline is
+    // computed anew after each wait, because a master may have ended its silence.
     void wait_briefly_for_decision(ballot& sent, std::unique_lock<std::mutex>& lock) const {
-        const auto patience = quorum_patience + 2 * (clock::now() - sent.start);
+        const auto patience = quorum_patience + 2 * (std::max)(clock::now() - sent.start, longest_round_trip(sent));
         while (!sent.is_decided()) {
             const auto deadline = silent_since(sent) + patience;
             if (clock::now() >= deadline) return;
@@ -83,7 +97,8 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
 
     // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
     // because its lease is at stake.
-    if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
+    if (sent->request.kind == request_kind::query) masters.cancel(*sent);
+    else if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
     else masters.wait_briefly_for_decision(*sent, lock);
     return result;
 }

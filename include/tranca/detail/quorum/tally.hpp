@@ -17,8 +17,10 @@ namespace detail {
 
 enum class request_kind {
     claim,
-    upkeep,  ///< A request of a holder, such as an extension.
+    upkeep,   ///< A request of a holder, such as an extension.
+    restore,  ///< Sets a holder's key on a master that lacks it. The reply is nil if the master has another key.
     release,
+    query,  ///< Changes nothing, and needs only the answers of the first majority.
 };
 
 struct quorum_request {

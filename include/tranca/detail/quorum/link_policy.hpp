@@ -1,0 +1,182 @@
+#pragma once
+
+// Decides what is sent to one master of a quorum, and when. Nothing here performs I/O or reads a clock.
+//
+// A pipeline has three parts, in this order:
+//
+// 1. Releases that have failed earlier, because each of their keys would cost a lock this master's vote for a TTL.
+// 2. Restores, which are repeated for a while if they meet the key of a waiter that has not withdrawn its claim yet.
+// 3. All other requests, in the order of their arrival.
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <tranca/detail/quorum/ballot.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+using ballots = std::vector<std::shared_ptr<ballot>>;
+
+class link_policy {
+public:
+    /// What the master has done with the last pipeline.
+    enum class health {
+        accepting,
+        rejecting,  ///< It has answered a release with a temporary error, such as MISCONF or READONLY.
+        silent,
+    };
+
+    explicit link_policy(std::size_t master) : master_(master) {}
+
+    void post(const std::shared_ptr<ballot>& next) {
+        const auto& request = next->request;
+        if (request.kind == request_kind::restore) {
+            restores_[request.owner] = {next, max_restore_sends};
+            next_restore_ = next->start;
+            return;
+        }
+        if (request.kind == request_kind::release) restores_.erase(request.owner);
+        if (request.kind == request_kind::release && is_queued(request_kind::claim, request.owner)) {
+            // The two cancel out, so the queue of a silent master has only the current locks.
+            drop_queued([&](const ballot& each) { return each.request.owner == request.owner; });
+            next->record(master_, vote::no);
+            // On an empty queue it is sent anyway, because only a request finds out that the master has recovered.
+            if (!queue_.empty()) return;
+        }
+        if (queue_.size() >= max_queued) return next->record(master_, vote::failed);
+        queue_.push_back(next);
+    }
+
+    /// Drops a request that nobody waits for anymore, unless it has been sent.
+    void cancel(const ballot& unwanted) noexcept {
+        drop_queued([&](const ballot& each) { return &each == &unwanted; });
+    }
+
+    /// Returns when the next pipeline is due, or nothing if there is nothing to send.
+    [[nodiscard]] std::optional<clock::time_point> next_send() const noexcept {
+        const bool is_catching_up = is_accepting() && !failed_releases_.empty();
+        if (!queue_.empty() || is_catching_up) return rest_end_;
+        if (!restores_.empty()) return (std::max)(rest_end_, next_restore_);
+        return std::nullopt;
+    }
+
+    /// Removes the next pipeline, which may be empty. If this throws, no request is lost.
+    [[nodiscard]] ballots take_pipeline(clock::time_point now) {
+        // A master that has just failed will probably fail again, and might then run a claim after its release.
+        drop_queued([&](const ballot& each) {
+            return each.request.kind == request_kind::claim && each.start < rest_end_ && each.result.is_won();
+        });
+
+        // A long backlog could take longer than the timeout, and would then fail again with every request.
+        const std::size_t max_repeated = health_ == health::rejecting ? 1 : 32;
+        ballots pipeline;
+        pipeline.reserve(max_repeated + restores_.size() + queue_.size());
+        while (!failed_releases_.empty() && pipeline.size() < max_repeated) {
+            // If the holder is repeating this release too, the holder's request has to be the one that finds the key.
+            const auto& oldest = failed_releases_.front();
+            if (!is_queued(request_kind::release, oldest->request.owner)) pipeline.push_back(oldest);
+            failed_releases_.pop_front();
+        }
+        if (now >= next_restore_) {
+            for (const auto& [owner, restore] : restores_)
+                pipeline.push_back(restore.request);
+        }
+        pipeline.insert(pipeline.end(), queue_.begin(), queue_.end());
+        queue_.clear();
+        return pipeline;
+    }
+
+    /// Counts the master's votes.
+    void on_replies(const ballots& sent, const std::vector<reply>& replies, clock::time_point now) noexcept {
+        health_ = health::accepting;
+        for (std::size_t i = 0; i < sent.size(); ++i) {
+            const auto failure = sent[i]->record(master_, replies[i]);
+            const bool is_kept = keep_if_failed_release(sent[i], failure);
+            if (is_kept) rest(health::rejecting, now);
+            if (sent[i]->request.kind != request_kind::restore) continue;
+            const bool has_met_other_key = replies[i].is_nil();
+            if (has_met_other_key) repeat_restore(sent[i]->request.owner, now);
+            else restores_.erase(sent[i]->request.owner);
+        }
+    }
+
+    /// Fails the requests of a pipeline that the master has not answered.
+    void on_silence(const ballots& sent, const std::optional<error>& failure, clock::time_point now) noexcept {
+        rest(health::silent, now);
+        for (const auto& each : sent) {
+            each->record(master_, vote::failed, failure);
+            keep_if_failed_release(each, failure);
+            if (each->request.kind == request_kind::restore) restores_.erase(each->request.owner);
+        }
+    }
+
+    [[nodiscard]] bool is_accepting() const noexcept { return health_ == health::accepting; }
+
+private:
+    static constexpr std::size_t max_queued = 10'000;
+    static constexpr std::size_t max_failed_releases = 1'000;
+    static constexpr milliseconds rest_after_failure{50};
+    static constexpr int max_restore_sends = 16;
+    static constexpr milliseconds restore_interval{10};  // A waiter may be much farther from the master than we are.
+
+    struct pending_restore {
+        std::shared_ptr<ballot> request;
+        int sends_left;
+    };
+
+    // Without a rest, a master that is down or read-only would cost a new connection for each request.
+    void rest(health reason, clock::time_point now) noexcept {
+        health_ = reason;
+        rest_end_ = now + rest_after_failure;
+    }
+
+    bool keep_if_failed_release(const std::shared_ptr<ballot>& sent, const std::optional<error>& failure) noexcept try {
+        if (sent->request.kind != request_kind::release || !failure || !failure->temporary()) return false;
+        if (failed_releases_.size() < max_failed_releases) failed_releases_.push_back(sent);
+        return true;
+    } catch (...) {
+        return true;  // Without memory, the key is left to expire.
+    }
+
+    void repeat_restore(const std::string& owner, clock::time_point now) noexcept {
+        const auto found = restores_.find(owner);
+        if (found == restores_.end()) return;  // The lock has been released meanwhile.
+        --found->second.sends_left;
+        if (found->second.sends_left == 0) restores_.erase(found);
+        next_restore_ = now + restore_interval;
+    }
+
+    [[nodiscard]] bool is_queued(request_kind kind, const std::string& owner) const noexcept {
+        for (const auto& each : queue_)
+            if (each->request.kind == kind && each->request.owner == owner) return true;
+        return false;
+    }
+
+    template <class Predicate>
+    void drop_queued(const Predicate& is_unwanted) noexcept {
+        const auto is_dropped = [&](const auto& each) { return is_unwanted(*each); };
+        for (const auto& each : queue_)
+            if (is_dropped(each)) each->record(master_, vote::failed);
+        queue_.erase(std::remove_if(queue_.begin(), queue_.end(), is_dropped), queue_.end());
+    }
+
+    const std::size_t master_;
+    std::deque<std::shared_ptr<ballot>> failed_releases_;
+    std::map<std::string, pending_restore> restores_;  // By owner token, including those that are under way.
+    ballots queue_;
+    health health_ = health::accepting;
+    clock::time_point rest_end_ = (clock::time_point::min)();
+    clock::time_point next_restore_ = (clock::time_point::min)();
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
