@@ -214,6 +214,40 @@ TEST_F(Redlock, WaitsForFarMastersToDecideASplitVote) {
     }
 }
 
+TEST_F(Redlock, WaitsOnlyBrieflyForNearMastersThatFallSilent) {
+    acquire_everywhere(lock).release();
+    std::this_thread::sleep_for(200ms);
+    occupy(first(1));
+    silence(last(2));
+    EXPECT_TRUE(takes_between(0ms, 400ms, [&] { EXPECT_TRUE(lock.try_acquire().empty()); }));
+}
+
+// Each of three rivals is next to another master, so their first votes are always split.
+TEST_F(Redlock, GoesToOneOfSeveralSimultaneousCallers) {
+    std::list<tcp_proxy> routes;
+    std::vector<quorum> zones;
+    for (std::size_t zone = 0; zone < 3; ++zone) {
+        std::vector<std::string> urls;
+        for (std::size_t i = 0; i < 3; ++i) {
+            auto& route = routes.emplace_back(nodes[i].server.tcp());
+            if (i != zone) route.delay_requests(20ms);
+            urls.push_back(route.url());
+        }
+        zones.emplace_back(urls);
+    }
+    int races_with_a_winner = 0;
+    for (int race = 0; race < 20; ++race) {
+        std::array<guard, 3> guards;
+        std::atomic<std::size_t> next{0};
+        run_on_threads(3, [&] {
+            const std::size_t own = next++;
+            guards[own] = redlock{zones[own], "race" + std::to_string(race)}.try_acquire();
+        });
+        races_with_a_winner += std::ranges::count(guards, false, &guard::empty) == 1 ? 1 : 0;
+    }
+    EXPECT_GE(races_with_a_winner, 15);
+}
+
 TEST_F(Redlock, VotesAgainWithoutAWaitIfItsRivalsHaveWithdrawn) {
     lock.acquire().release();
     for (const bool is_wait : {false, true}) {
@@ -248,7 +282,7 @@ TEST_F(Redlock, KeepsNoQueriesForASilentMaster) {
     heal(nodes);
     std::this_thread::sleep_for(1s);
     EXPECT_EQ(nodes[3].proxy.commands(matching_regex("return not")), 20U);
-    EXPECT_EQ(nodes[4].proxy.commands(matching_regex("return not")), 0U);
+    EXPECT_EQ(nodes[4].proxy.commands(matching_regex("return not")), 1U);
 }
 
 TEST_F(Redlock, KeepsNoBacklogForASilentMaster) {
@@ -310,7 +344,10 @@ TEST_F(Redlock, CatchesUpOnManyFailedReleasesInShortPipelines) {
 }
 
 TEST_F(Redlock, SpendsLittleOnAMasterThatRejectsWrites) {
-    for (const auto reject : {disk_error, demoted}) {
+    std::vector ways{disk_error, demoted};
+    const bool checks_replicas_in_scripts = !nodes[0].server.raw().info("redis_version").starts_with("6.");
+    if (checks_replicas_in_scripts) ways.push_back(no_replicas);
+    for (const auto reject : ways) {
         const auto outage = reject(nodes[0].server);
         const auto connections = nodes[0].proxy.connections_seen();
         nodes[0].proxy.forget_commands();
@@ -394,6 +431,29 @@ TEST_F(Redlock, RestoresItsKeyOnceAWaiterHasWithdrawn) {
     std::this_thread::sleep_for(50ms);
     run_on(first(1), {"DEL", lock_key});
     EXPECT_TRUE(keys_become("11111"));
+}
+
+TEST_F(Redlock, RestoresItsKeyAlthoughAnEarlierRestoreFails) {
+    auto held = acquire_everywhere(lock);
+    run_on(first(1), {"DEL", lock_key});
+    nodes[0].proxy.hold(matching_regex("'NX'"));
+    EXPECT_TRUE(held.extend());
+    ASSERT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
+    EXPECT_TRUE(held.extend());
+    nodes[0].proxy.reset_held();
+    EXPECT_TRUE(keys_become("11111"));
+}
+
+TEST_F(Redlock, SpacesTheRepeatsOfARestoreAlthoughOtherLocksAreExtended) {
+    auto held = acquire_everywhere(lock), other = redlock{masters, "other"}.acquire();
+    occupy(first(1));
+    run_on(first(1), {"SET", "lock:other", "another"});
+    EXPECT_TRUE(held.extend());
+    const stopwatch since_start;
+    for (int i = 0; i < 40; ++i)
+        EXPECT_TRUE(other.extend());
+    const auto sent = nodes[0].proxy.commands(matching_regex("'NX'[^]*lock:thing"));
+    EXPECT_LE(static_cast<std::int64_t>(sent), 2 + since_start.elapsed_ms() / 10ms);
 }
 
 TEST_F(Redlock, GivesUpARestoreThatMeetsALastingKey) {

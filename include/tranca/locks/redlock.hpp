@@ -64,30 +64,9 @@ private:
 
     struct outcome {
         guard held;
-        std::optional<clock::duration> split_after;  // How long the vote has taken, if it was lost despite some grants.
+        bool is_split = false;  // Whether the vote was lost although some masters had granted the lock.
+        clock::duration elapsed{};
     };
-
-    // After a split vote, rivals that retry soon keep passing the masters around in groups too small to win. A wait
-    // therefore backs off. A caller without time to wait votes again only if its rivals have withdrawn too.
-    guard attempt(detail::lock_wait* wait) const override {
-        constexpr int max_votes = 5;
-        store().check_permissions();
-        for (int votes = 1;; ++votes) {
-            auto result = detail::with_one_retry([this] { return run_algorithm(); });
-            if (!result.split_after) return std::move(result.held);
-
-            const auto backoff =
-                detail::with_jitter(std::min<clock::duration>(16 * *result.split_after, milliseconds{1'000}));
-            if (wait != nullptr && wait->has_time_left()) {
-                wait->delay_next_poll(backoff);
-                return {};
-            }
-            if (votes == max_votes) return {};
-            const bool is_free = store().is_free();
-            if (!is_free) return {};
-            std::this_thread::sleep_for(backoff / 4);
-        }
-    }
 
     outcome run_algorithm() const {
         // Step 1: note the time.
@@ -108,7 +87,7 @@ private:
         if (votes.is_won()) {
             guard held = make_guard(owner, lease_end, fence);
             require_unexpired(held);
-            return {std::move(held), std::nullopt};
+            return {std::move(held)};
         }
 
         // Step 5: otherwise, release it wherever it may have been set.
@@ -116,8 +95,28 @@ private:
         store().masters.withdraw(claims, store().release_request(owner));
         if (!votes.is_answered()) throw votes.no_majority();
         const bool is_split = claims.count(detail::vote::yes) > 0;
-        if (is_split) return {guard{}, elapsed};
-        return {};
+        return {guard{}, is_split, elapsed};
+    }
+
+    // After a split vote, nobody may hold the lock. A wait retries anyway, but has to back off, because rivals that
+    // retry soon keep passing the masters around in groups too small to win. A caller without time to wait gets a few
+    // more rounds with shorter pauses, but only while its rivals withdraw too.
+    guard attempt(detail::lock_wait* wait) const override {
+        constexpr int max_rounds = 5;
+        constexpr milliseconds longest_backoff{1'000};
+        store().check_permissions();
+        for (int round = 1;; ++round) {
+            auto result = detail::with_one_retry([this] { return run_algorithm(); });
+            if (!result.is_split) return std::move(result.held);
+
+            const auto backoff = detail::with_jitter(std::min<clock::duration>(16 * result.elapsed, longest_backoff));
+            if (wait != nullptr && wait->has_time_left()) {
+                wait->delay_next_poll(backoff);
+                return {};
+            }
+            if (round == max_rounds || !store().is_free()) return {};
+            std::this_thread::sleep_for(backoff / 4);
+        }
     }
 
     [[nodiscard]] arguments claim_command(const std::string& owner) const {

@@ -38,7 +38,7 @@ public:
         return {request_kind::release, owner, {"EVAL", check_and_delete, 1, key, owner}};
     }
 
-    /// Returns whether the first majority to answer has no key, so that nobody holds the lock or is about to win it.
+    /// Returns whether the first majority to answer has no key at all. Returns false if no majority answers.
     [[nodiscard]] bool is_free() const {
         return masters.ask({request_kind::query, {}, {"EVAL", "return not redis.call('GET', KEYS[1])", 1, key}})
             .is_won();

@@ -40,9 +40,12 @@ public:
         const auto& request = next->request;
         if (request.kind == request_kind::restore) {
             restores_[request.owner] = {next, max_restore_sends};
-            next_restore_ = next->start;
             return;
         }
+        if (request.kind == request_kind::query)  // Otherwise, they would pile up for a silent master.
+            drop_queued([](const ballot& each) {
+                return each.request.kind == request_kind::query && each.result.is_answered();
+            });
         if (request.kind == request_kind::release) restores_.erase(request.owner);
         if (request.kind == request_kind::release && is_queued(request_kind::claim, request.owner)) {
             // The two cancel out, so the queue of a silent master has only the current locks.
@@ -53,11 +56,6 @@ public:
         }
         if (queue_.size() >= max_queued) return next->record(master_, vote::failed);
         queue_.push_back(next);
-    }
-
-    /// Drops a request that nobody waits for anymore, unless it has been sent.
-    void cancel(const ballot& unwanted) noexcept {
-        drop_queued([&](const ballot& each) { return &each == &unwanted; });
     }
 
     /// Returns when the next pipeline is due, or nothing if there is nothing to send.
@@ -101,10 +99,7 @@ public:
             const auto failure = sent[i]->record(master_, replies[i]);
             const bool is_kept = keep_if_failed_release(sent[i], failure);
             if (is_kept) rest(health::rejecting, now);
-            if (sent[i]->request.kind != request_kind::restore) continue;
-            const bool has_met_other_key = replies[i].is_nil();
-            if (has_met_other_key) repeat_restore(sent[i]->request.owner, now);
-            else restores_.erase(sent[i]->request.owner);
+            end_or_repeat_restore(sent[i], /*has_met_other_key=*/replies[i].is_nil(), now);
         }
     }
 
@@ -114,7 +109,7 @@ public:
         for (const auto& each : sent) {
             each->record(master_, vote::failed, failure);
             keep_if_failed_release(each, failure);
-            if (each->request.kind == request_kind::restore) restores_.erase(each->request.owner);
+            end_or_repeat_restore(each, /*has_met_other_key=*/false, now);
         }
     }
 
@@ -146,12 +141,14 @@ private:
         return true;  // Without memory, the key is left to expire.
     }
 
-    void repeat_restore(const std::string& owner, clock::time_point now) noexcept {
-        const auto found = restores_.find(owner);
-        if (found == restores_.end()) return;  // The lock has been released meanwhile.
+    // Ignores other requests, and a restore whose lock has meanwhile been released or extended again.
+    void end_or_repeat_restore(const std::shared_ptr<ballot>& sent, bool has_met_other_key,
+                               clock::time_point now) noexcept {
+        const auto found = restores_.find(sent->request.owner);
+        if (found == restores_.end() || found->second.request != sent) return;
         --found->second.sends_left;
-        if (found->second.sends_left == 0) restores_.erase(found);
-        next_restore_ = now + restore_interval;
+        if (has_met_other_key && found->second.sends_left > 0) next_restore_ = now + restore_interval;
+        else restores_.erase(found);
     }
 
     [[nodiscard]] bool is_queued(request_kind kind, const std::string& owner) const noexcept {

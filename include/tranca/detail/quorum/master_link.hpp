@@ -29,7 +29,8 @@ public:
 
     ~master_link() { thread_.join(); }
 
-    /// Ends the thread once it has sent the queue, which includes the releases that their callers have not waited for.
+    /// Ends the thread once it has nothing left to send, or a pipeline fails. That includes the releases that their
+    /// callers have not waited for, and the repeats of a restore.
     void close() noexcept {
         is_closing_ = true;
         has_work_.notify_one();
@@ -40,12 +41,10 @@ public:
         has_work_.notify_one();
     }
 
-    void cancel(const ballot& unwanted) noexcept { policy_.cancel(unwanted); }
-
     /// Returns when the first pipeline since the last accepted one was sent, or a time in the future if there is none.
-    [[nodiscard]] clock::time_point silent_since() const noexcept { return silent_since_; }
+    [[nodiscard]] clock::time_point failing_since() const noexcept { return failing_since_; }
 
-    /// Returns how long the last accepted pipeline has taken, which is very long before the first one.
+    /// Returns how long the last accepted pipeline has taken, or the largest duration if there has been none.
     [[nodiscard]] clock::duration round_trip() const noexcept { return round_trip_; }
 
 private:
@@ -70,7 +69,7 @@ private:
         try {
             sent = policy_.take_pipeline(start);
             if (sent.empty()) return;
-            silent_since_ = (std::min)(silent_since_, start);
+            failing_since_ = (std::min)(failing_since_, start);
             const auto replies = run_unlocked(sent, lock);
             policy_.on_replies(sent, replies, clock::now());
         } catch (const error& failure) {
@@ -79,7 +78,7 @@ private:
             policy_.on_silence(sent, std::nullopt, clock::now());  // Without memory, the votes fail without an error.
         }
         if (!policy_.is_accepting()) return;
-        silent_since_ = (clock::time_point::max)();
+        failing_since_ = (clock::time_point::max)();
         round_trip_ = clock::now() - start;
     }
 
@@ -96,7 +95,7 @@ private:
     std::mutex& mutex_;
     std::condition_variable has_work_;
     link_policy policy_;
-    clock::time_point silent_since_ = (clock::time_point::max)();
+    clock::time_point failing_since_ = (clock::time_point::max)();
     clock::duration round_trip_ = (clock::duration::max)();
     bool is_closing_ = false;
     std::thread thread_;

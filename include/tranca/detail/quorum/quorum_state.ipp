@@ -27,21 +27,16 @@ struct quorum_state::links {
         throw error(errc::no_resources, failure.what());
     }
 
-    void cancel(const ballot& unwanted) noexcept {
-        for (auto& each : all)
-            each.cancel(unwanted);
-    }
-
-    // Returns since when all masters that have not voted have been silent. That may be long before this request, so a
-    // silent master does not delay every split vote.
-    [[nodiscard]] clock::time_point silent_since(const ballot& sent) const noexcept {
+    // Returns since when all masters that have not voted have been silent or rejecting. That may be long before this
+    // request, so a silent master does not delay every split vote.
+    [[nodiscard]] clock::time_point failing_since(const ballot& sent) const noexcept {
         auto latest = (clock::time_point::min)();
         for (std::size_t i = 0; i < all.size(); ++i)
-            if (sent.result.votes[i] == vote::pending) latest = (std::max)(latest, all[i].silent_since());
+            if (sent.result.votes[i] == vote::pending) latest = (std::max)(latest, all[i].failing_since());
         return (std::min)(latest, sent.start);
     }
 
-    // Returns how long the slowest master that has not voted usually takes, up to a limit.
+    // Returns the longest of the last round trips of the masters that have not voted, up to a limit.
     [[nodiscard]] clock::duration longest_round_trip(const ballot& sent) const noexcept {
         clock::duration longest{};
         for (std::size_t i = 0; i < all.size(); ++i)
@@ -54,7 +49,7 @@ struct quorum_state::links {
     void wait_briefly_for_decision(ballot& sent, std::unique_lock<std::mutex>& lock) const {
         const auto patience = quorum_patience + 2 * (std::max)(clock::now() - sent.start, longest_round_trip(sent));
         while (!sent.is_decided()) {
-            const auto deadline = silent_since(sent) + patience;
+            const auto deadline = failing_since(sent) + patience;
             if (clock::now() >= deadline) return;
             sent.changed.wait_until(lock, deadline);
         }
@@ -94,11 +89,11 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
     for (auto& each : masters.all)
         each.post(sent);
     sent->changed.wait(lock, [&] { return result.is_answered() || !result.may_be_answered(); });
+    if (sent->request.kind == request_kind::query) return result;
 
     // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
     // because its lease is at stake.
-    if (sent->request.kind == request_kind::query) masters.cancel(*sent);
-    else if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
+    if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
     else masters.wait_briefly_for_decision(*sent, lock);
     return result;
 }
