@@ -5,7 +5,8 @@
  *         only if it has the client's key and a smaller number. A majority of records gives the lock.
  *
  * A request that has been sent may run at any later time, in any order, repeatedly or never, and its reply may be lost.
- * That includes the SET NX with which a holder restores its key after an extension.
+ * That includes the SET NX with which a holder restores its key after an extension. It may run on any free master, any
+ * number of times and even after the release, so the model covers every policy for repeating it.
  *
  * The two clients represent any two successful acquisitions. All other attempts can only keep a master busy, which is
  * like a lost request, or raise its number, as its clock does. The process `others` represents them.
