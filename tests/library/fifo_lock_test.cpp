@@ -132,6 +132,41 @@ TEST_F(FifoLock, StopsBlockingBehindAProxyThatHangsUp) {
     EXPECT_EQ(proxy.commands(named("BLPOP")), 1U);
 }
 
+TEST_F(FifoLock, BlocksAgainTenSecondsAfterARejection) {
+    const acl_user user{server, "app", {"~*", "+@all", "-blpop"}};
+    raw.checked_command({"ACL", "LOG", "RESET"});
+    auto wait = std::async(std::launch::async, [&] {
+        return fifo_lock{connection{user.url()}, "thing"}.try_acquire_for(1min);
+    });
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !raw.checked_command({"ACL", "LOG"}).items.empty(); }));
+    raw.checked_command({"ACL", "SETUSER", "app", "+blpop"});
+    std::this_thread::sleep_for(9s);
+    EXPECT_EQ(raw.calls("blpop"), 0);
+    std::this_thread::sleep_for(3s);
+    EXPECT_GT(raw.calls("blpop"), 0);
+    held.release();
+    EXPECT_TRUE(promptly(wait));
+}
+
+TEST_F(FifoLock, PausesBlockingOnlyAfterTwoFailuresInARow) {
+    auto wait = enqueue(lock);
+    const auto blocks_after = [&](int failures) {
+        for (int i = 0; i < failures; ++i) {
+            proxy.hold("BLPOP");
+            EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+            proxy.reset_held();
+        }
+        proxy.forget_commands();
+        std::this_thread::sleep_for(2s);
+        return proxy.commands(named("BLPOP"));
+    };
+    EXPECT_GT(blocks_after(0), 1U);
+    EXPECT_GT(blocks_after(1), 1U);
+    EXPECT_EQ(blocks_after(2), 0U);
+    held.release();
+    EXPECT_TRUE(promptly(wait));
+}
+
 TEST_F(FifoLock, StopsBlockingIfTheServerRefusesAnotherContext) {
     const auto full = too_many_clients(server);
     auto wait = enqueue(rival);

@@ -255,6 +255,27 @@ TEST_F(QueuePolicy, PostponesAPollUntilAnotherHasEndedOrStalled) {
     EXPECT_TRUE(attempts(first));
 }
 
+TEST_F(QueuePolicy, PostponesAPollForLongerWithManyKeysAndThenMakesIt) {
+    max_requests = 2;
+    for (const auto& [keys, postponement] : {std::pair{2, 50ms}, {800, 200ms}, {8'000, 500ms}}) {
+        SCOPED_TRACE(keys);
+        policy = {};
+        auto &polling = join({"a"}), &postponed = join({"b"});
+        for (int key = 2; key < keys; ++key)
+            join({std::to_string(key)});
+        now += pause;
+        ASSERT_TRUE(attempts(polling));
+        const auto sleep = sleep_of(postponed);
+        ASSERT_GE(sleep, postponement / 2);
+        ASSERT_LE(sleep, postponement);
+
+        find_busy(polling);
+        EXPECT_EQ(sleep_of(postponed), sleep);
+        now += sleep;
+        EXPECT_TRUE(attempts(postponed));
+    }
+}
+
 TEST_F(QueuePolicy, DoesNotCountAnAttemptAfterAReleaseAsAPoll) {
     max_requests = 2;
     auto &polling = join({"a"}), &woken = join({"b"});

@@ -628,5 +628,34 @@ TEST_F(Redlock, SendsTheQueuedReleasesOfAStaticQuorumAtExit) {
     EXPECT_EQ(keys(), "00000");
 }
 
+TEST_F(Redlock, WithdrawsItsVotesBeforeItReportsABusyLock) {
+    acquire_everywhere(lock).release();
+    ASSERT_TRUE(keys_become("00000"));
+    occupy(last(3));
+    delay(last(3), 10ms);  // So that the free masters vote first.
+    for (auto& each : first(2))
+        each.proxy.delay_requests(20ms, named("EVAL"));
+    EXPECT_TRUE(lock.try_acquire().empty());
+    EXPECT_EQ(keys(), "00111");
+
+    // A master that falls silent after its vote must not delay the caller until the timeout.
+    nodes[0].proxy.hold("EVAL");
+    EXPECT_TRUE(takes_between(0ms, 500ms, [&] { EXPECT_TRUE(lock.try_acquire().empty()); }));
+    nodes[0].proxy.forward_held();
+    EXPECT_TRUE(keys_become("00111"));
+}
+
+TEST_F(Redlock, WithdrawsAVoteThatArrivesAfterTheDecision) {
+    acquire_everywhere(lock).release();
+    ASSERT_TRUE(keys_become("00000"));
+    occupy(last(3));
+    delay(last(3), 5ms);  // So that the claim has reached the first master by then.
+    nodes[0].proxy.hold_reply("SET");
+    EXPECT_TRUE(takes_between(0ms, 45ms, [&] { EXPECT_TRUE(lock.try_acquire().empty()); }));
+    ASSERT_TRUE(keys_become("10111"));
+    nodes[0].proxy.forward_held();
+    EXPECT_TRUE(keys_become("00111"));
+}
+
 }  // namespace
 }  // namespace tranca::testing
