@@ -46,8 +46,11 @@ void test_environment::start_servers() {
     case deployment::separate:
         if (settings_.on_disk) user.insert(user.end(), {"--appendonly", "yes", "--appendfsync", "always"});
         for (std::size_t i = 0; i < settings_.servers; ++i) {
-            servers_.push_back(std::make_unique<redis_server>(redis_server::options{.arguments = user}));
+            redis_server::options options{.arguments = user};
+            if (settings_.like_production) options.password = server_password;
+            servers_.push_back(std::make_unique<redis_server>(options));
             proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+            if (settings_.latency > 0ms) proxies_.back()->delay_requests(settings_.latency);
             urls.push_back(proxies_.back()->url());
         }
         break;

@@ -37,7 +37,8 @@ struct environment_settings {
     std::size_t spare_nodes{0};  // which have yet to join the Cluster
     std::size_t clients{6};
     bool on_disk{false};          // appendonly, fsync always
-    bool like_production{false};  // Sentinel or Cluster with passwords and configuration files, and without proxies
+    bool like_production{false};  // passwords, and for Sentinel or Cluster, configuration files and no proxies
+    milliseconds latency{0};      // of each request to a separate server
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };

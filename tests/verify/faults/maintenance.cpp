@@ -77,7 +77,10 @@ const std::map<std::string, std::string> procedures{
         wait $! && exit 1
         has_role "${servers[0]}" master
         remove_shard "${servers[0]}" "${servers[6]}" "${servers[7]}"
-        ((${#stopped[@]} == 2 && $(nodes "${servers[0]}" | wc -l) == 6)))"}};
+        ((${#stopped[@]} == 2 && $(nodes "${servers[0]}" | wc -l) == 6)))"},
+    {"redlock_restart", R"(
+        redlock_rolling_restart
+        ((${#stopped[@]} == 3)))"}};
 
 // Replaces the block that the reader adapts. The servers are children of the test, so the script asks the test to stop
 // and start them, through the socket that is its standard input.
@@ -88,7 +91,7 @@ server_cli() {{ REDISCLI_AUTH={server_password} {cli} "$@"; }}
 sentinel_cli() {{ REDISCLI_AUTH={sentinel_password} {cli} "$@"; }}
 stop_node() {{ echo "stop ${{1##*:}}" >&3; read -r -u 3; stopped[$1]=yes; }}
 start_node() {{ echo "start ${{1##*:}}" >&3; read -r -u 3; }}
-master_name={master_name} sentinels=({sentinels}) servers=({servers}) check_every=1
+master_name={master_name} sentinels=({sentinels}) servers=({servers}) check_every=1 longest_ttl={longest_ttl}
 declare -A stopped=()
 )";
 
@@ -114,7 +117,8 @@ std::string settings_of(test_environment& env) {
     return fmt::format(
         own_settings, fmt::arg("cli", '\'' + cli.string() + '\''), fmt::arg("server_password", env.server_password),
         fmt::arg("sentinel_password", env.sentinel_password), fmt::arg("master_name", sentinel_set::name),
-        fmt::arg("sentinels", sentinels), fmt::arg("servers", servers));
+        fmt::arg("sentinels", sentinels), fmt::arg("servers", servers),
+        fmt::arg("longest_ttl", std::chrono::ceil<std::chrono::seconds>(env.load().ttl).count()));
 }
 
 // A server that is stopped loses its data, because none has persistence.

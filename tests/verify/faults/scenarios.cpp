@@ -257,6 +257,28 @@ scenario make_maintenance(const std::string& procedure, deployment where) {
     return result;
 }
 
+// The claims of the waiters keep occupying a master that has come back empty, so they compete with the holder that
+// restores its key there. The latency makes each claim last as long as it would on a real network.
+scenario make_redlock_maintenance() {
+    static constexpr auto ttl = 5'000ms;  // the procedure takes six times as long
+    static constexpr auto gap = ttl * 2 / 3;
+    scenario result{.name = "maintenance_redlock_restart", .by = {.lateness = gap, .idle = gap, .gap = gap}};
+    result.environment = {.servers = 3, .clients = 9, .like_production = true, .latency = 5ms};
+    result.environment.load = {.kind = "mixed_redlock",
+                               .threads = 14,
+                               .ttl = ttl,
+                               .wait = 1s,
+                               .hold = 20ms,
+                               .pace = pace::steady,
+                               .command_timeout = 2s};
+    result.script = [](test_environment& env) {
+        std::this_thread::sleep_for(1s);  // until the renewed locks have their holders
+        maintenance::run(env, "redlock_restart");
+        std::this_thread::sleep_for(ttl);
+    };
+    return result;
+}
+
 void add_maintenance(std::vector<scenario>& table) {
     const auto add = [&](const std::string& procedure, deployment where) -> scenario& {
         return table.emplace_back(make_maintenance(procedure, where));
@@ -271,6 +293,7 @@ void add_maintenance(std::vector<scenario>& table) {
     // The sentinels decide how long their own failover takes.
     add("sentinel_overtaken", deployment::sentinel).may_violate = {"bounded_waits", "bounded_gaps", "no_lost_leases"};
     add("sentinel_coordinated", deployment::sentinel).is_supported = maintenance::has_coordinated_failover;
+    table.push_back(make_redlock_maintenance());
 
     auto& control = add("sentinel_plain", deployment::sentinel);
     control.by.exclusion_may_break = true;

@@ -80,6 +80,9 @@ turn workload::next(std::mt19937_64& random, std::size_t thread) const {
     if (kind == "mixed") {
         kind = mixed_kinds.at(thread % mixed_kinds.size());
         name = kind + mixed_tags.at(thread / mixed_kinds.size());
+    } else if (kind == "mixed_redlock") {
+        kind = mixed_redlock_kinds.at(std::min(thread, mixed_redlock_kinds.size() - 1));
+        name = kind + std::to_string(thread);
     }
     if (settings_.pace == pace::brief) name += std::to_string(now() / (25 * per_ms));
     const bool reads = kind == "read_write" && random() % 3 != 0;
@@ -90,7 +93,7 @@ turn workload::next(std::mt19937_64& random, std::size_t thread) const {
     }
     const auto names = kind == "multi_lock" ? some_names(name, random) : std::vector{name};
     auto result = make_turn(kind, names, settings_.ttl, settings_.limit);
-    result.is_renewed = kind == "renewed";
+    result.is_renewed = kind.starts_with("renewed");
     result.commits = kind == "committed";
     return result;
 }
@@ -108,7 +111,7 @@ turn workload::make_turn(const std::string& kind, const std::vector<std::string>
     if (kind == "fifo") return turn_on(fifo_lock{redis_, name, {ttl}});
     if (kind == "read_write") return turn_on(read_write_lock{redis_, name, {ttl}}.write());
     if (kind == "multi_lock") return turn_on(multi_lock{redis_, names, {ttl}});
-    if (kind == "redlock") return turn_on(redlock{*masters_, name, {ttl}});
+    if (kind == "redlock" || kind == "renewed_redlock") return turn_on(redlock{*masters_, name, {ttl}});
     if (kind == "fenced_redlock") return turn_on(redlock{*masters_, name, {ttl}}.fenced());
     if (kind == "atomic_semaphore") return turn_on(atomic_semaphore{redis_, name, limit, {ttl}});
     if (kind == "guarded_semaphore") return turn_on(guarded_semaphore{redis_, name, limit, {ttl}, {300ms}});

@@ -37,7 +37,7 @@ enum class injected_bug {
 };
 
 struct workload_settings {
-    std::string kind{"px"};  // one of those in workload::make_turn(), or "mixed"
+    std::string kind{"px"};  // one of those in workload::make_turn(), "mixed" or "mixed_redlock"
     std::vector<std::string> urls{};
     std::string file{};      // the history file
     std::string resource{};  // socket of the fenced register
@@ -62,6 +62,10 @@ struct workload_settings {
 /// three masters of a cluster_set, and to their first 40 slots, which a fourth master takes over.
 inline constexpr std::array mixed_kinds{"px", "fifo", "read_write", "atomic_semaphore", "renewed", "committed"};
 inline constexpr std::array mixed_tags{"{awi}", "{aej}", "{anq}"};
+
+/// In the workload "mixed_redlock", each thread of a client keeps to one lock. The first two threads use a plain and a
+/// fenced redlock. Each of the others has a lock that one client keeps renewing, while all other clients wait for it.
+inline constexpr std::array mixed_redlock_kinds{"redlock", "fenced_redlock", "renewed_redlock"};
 
 /// The lock for one acquisition.
 struct turn {
