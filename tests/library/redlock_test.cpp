@@ -428,7 +428,7 @@ TEST_F(Redlock, RestoresItsKeyOnceAWaiterHasWithdrawn) {
     auto held = acquire_everywhere(lock);
     occupy(first(1));
     EXPECT_TRUE(held.extend());
-    std::this_thread::sleep_for(50ms);
+    std::this_thread::sleep_for(300ms);
     run_on(first(1), {"DEL", lock_key});
     EXPECT_TRUE(keys_become("11111"));
 }
@@ -453,7 +453,7 @@ TEST_F(Redlock, SpacesTheRepeatsOfARestoreAlthoughOtherLocksAreExtended) {
     for (int i = 0; i < 40; ++i)
         EXPECT_TRUE(other.extend());
     const auto sent = nodes[0].proxy.commands(matching_regex("'NX'[^]*lock:thing"));
-    EXPECT_LE(static_cast<std::int64_t>(sent), 2 + since_start.elapsed_ms() / 10ms);
+    EXPECT_LE(static_cast<std::int64_t>(sent), 7 + since_start.elapsed_ms() / 50ms);
 }
 
 TEST_F(Redlock, GivesUpARestoreThatMeetsALastingKey) {
@@ -462,6 +462,14 @@ TEST_F(Redlock, GivesUpARestoreThatMeetsALastingKey) {
     EXPECT_TRUE(held.extend());
     std::this_thread::sleep_for(5s);
     EXPECT_EQ(nodes[0].proxy.commands(matching_regex("'NX'")), 16U);
+}
+
+TEST_F(Redlock, RepeatsNoRestoreWhileItsQuorumIsDestroyed) {
+    auto held = acquire_everywhere({connect(), "thing"});
+    occupy(first(1));
+    EXPECT_TRUE(held.extend());
+    held.abandon();
+    EXPECT_TRUE(takes_between(0ms, 400ms, [&] { held = {}; }));
 }
 
 TEST_F(Redlock, RestoresNoKeyAfterItsRelease) {

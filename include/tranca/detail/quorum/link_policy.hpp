@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <tranca/detail/quorum/ballot.hpp>
+#include <tranca/detail/util/backoff.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -39,7 +40,7 @@ public:
     void post(const std::shared_ptr<ballot>& next) {
         const auto& request = next->request;
         if (request.kind == request_kind::restore) {
-            restores_[request.owner] = {next, max_restore_sends};
+            restores_[request.owner] = {next};
             return;
         }
         if (request.kind == request_kind::query)  // Otherwise, they would pile up for a silent master.
@@ -62,8 +63,11 @@ public:
     [[nodiscard]] std::optional<clock::time_point> next_send() const noexcept {
         const bool is_catching_up = is_accepting() && !failed_releases_.empty();
         if (!queue_.empty() || is_catching_up) return rest_end_;
-        if (!restores_.empty()) return (std::max)(rest_end_, next_restore_);
-        return std::nullopt;
+        if (restores_.empty()) return std::nullopt;
+        auto first_restore = (clock::time_point::max)();
+        for (const auto& [owner, restore] : restores_)
+            first_restore = (std::min)(first_restore, restore.due);
+        return (std::max)(rest_end_, first_restore);
     }
 
     /// Removes the next pipeline, which may be empty. If this throws, no request is lost.
@@ -83,10 +87,8 @@ public:
             if (!is_queued(request_kind::release, oldest->request.owner)) pipeline.push_back(oldest);
             failed_releases_.pop_front();
         }
-        if (now >= next_restore_) {
-            for (const auto& [owner, restore] : restores_)
-                pipeline.push_back(restore.request);
-        }
+        for (const auto& [owner, restore] : restores_)
+            if (now >= restore.due) pipeline.push_back(restore.request);
         pipeline.insert(pipeline.end(), queue_.begin(), queue_.end());
         queue_.clear();
         return pipeline;
@@ -119,12 +121,12 @@ private:
     static constexpr std::size_t max_queued = 10'000;
     static constexpr std::size_t max_failed_releases = 1'000;
     static constexpr milliseconds rest_after_failure{50};
-    static constexpr int max_restore_sends = 16;
-    static constexpr milliseconds restore_interval{10};  // A waiter may be much farther from the master than we are.
 
     struct pending_restore {
         std::shared_ptr<ballot> request;
-        int sends_left;
+        clock::time_point due = (clock::time_point::min)();
+        int sends_left = 16;
+        backoff pauses{milliseconds{2}, milliseconds{100}};  // The key of a far waiter stays for its whole round trip.
     };
 
     // Without a rest, a master that is down or read-only would cost a new connection for each request.
@@ -146,8 +148,9 @@ private:
                                clock::time_point now) noexcept {
         const auto found = restores_.find(sent->request.owner);
         if (found == restores_.end() || found->second.request != sent) return;
-        --found->second.sends_left;
-        if (has_met_other_key && found->second.sends_left > 0) next_restore_ = now + restore_interval;
+        auto& restore = found->second;
+        --restore.sends_left;
+        if (has_met_other_key && restore.sends_left > 0) restore.due = now + restore.pauses.next_pause();
         else restores_.erase(found);
     }
 
@@ -171,7 +174,6 @@ private:
     ballots queue_;
     health health_ = health::accepting;
     clock::time_point rest_end_ = (clock::time_point::min)();
-    clock::time_point next_restore_ = (clock::time_point::min)();
 };
 
 }  // namespace detail

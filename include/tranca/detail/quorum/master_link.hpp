@@ -29,8 +29,7 @@ public:
 
     ~master_link() { thread_.join(); }
 
-    /// Ends the thread once it has nothing left to send, or a pipeline fails. That includes the releases that their
-    /// callers have not waited for, and the repeats of a restore.
+    /// Ends the thread once it has sent the queue, which includes the releases that their callers have not waited for.
     void close() noexcept {
         is_closing_ = true;
         has_work_.notify_one();
@@ -55,6 +54,7 @@ private:
             const auto due = policy_.next_send();
             if (!due) return;
             if (clock::now() < *due) {
+                if (is_closing_ && policy_.is_accepting()) return;  // Only the repeats of restores are left.
                 has_work_.wait_until(lock, *due);
                 continue;
             }
