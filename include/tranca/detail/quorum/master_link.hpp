@@ -29,7 +29,8 @@ public:
 
     ~master_link() { thread_.join(); }
 
-    /// Ends the thread once it has sent the queue, which includes the releases that their callers have not waited for.
+    /// Ends the thread once it has sent the queue, or a pipeline has failed. The queue includes the releases that their
+    /// callers have not waited for.
     void close() noexcept {
         is_closing_ = true;
         has_work_.notify_one();
