@@ -25,6 +25,7 @@
 #include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>
+#include <tranca/detail/renewal/standby_threads.ipp>
 #include <tranca/detail/session/session.ipp>
 #include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>

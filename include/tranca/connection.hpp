@@ -15,6 +15,7 @@
 #include <tranca/arguments.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/recovery/recovery.hpp>
+#include <tranca/detail/renewal/standby_threads.hpp>
 #include <tranca/detail/waiting/local_queues.hpp>
 #include <tranca/event.hpp>
 #include <tranca/options.hpp>
@@ -33,6 +34,7 @@ struct client_state {
     bool can_reconnect = true;
     int max_requests = 16;
     process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
+    process_local<standby_threads> renewal_threads;
     std::function<void(const event&)> on_event;
 };
 

@@ -42,8 +42,8 @@ class read_lock;
 /// Because leases are renewed, **nested guards in opposite orders deadlock forever**. Use a multi_lock, or always lock
 /// the adapters in the same order. One std::scoped_lock over several contended adapters can nearly livelock.
 ///
-/// The adapter leaves no gap between its turns, so threads that lock it in a loop must pause, or they can starve other
-/// processes.
+/// While threads wait for their turn, the adapter leaves the lock free for a tenth of each hold, and at most 10 ms, so
+/// that other processes get it too. A single thread that locks it in a loop must pause by itself.
 ///
 /// An event handler must not wait for the adapter that it is told about, whose thread may still have its turn.
 ///

@@ -49,7 +49,7 @@ struct renewal_options {
 /// held.commit({{"SET", "report:state", "done"}});
 /// @endcode
 ///
-/// The thread extends the lease after a third of it, retries until the lease ends, and ends with the guard. While it
+/// The thread extends the lease after a third of it, and retries until the lease ends. While it
 /// renews, it blocks all signals except those of a crash. The guard turns false before Redis lets the lock expire, even
 /// if a renewal hangs, and then stays false.
 ///
@@ -58,14 +58,16 @@ struct renewal_options {
 /// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only. After fork(), the
 /// child's copy is false and releases nothing.
 ///
-/// Each guard costs a thread, or two with on_lost, so a process should not hold more than about 1,000 at a time.
+/// Each guard costs a thread, or two with on_lost, so a process should not hold more than about 1,000 at a time. A
+/// guard that ends before its first renewal leaves its threads to the next guard of its connection. Such a spare thread
+/// ends within a second, or with the connection.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {
 public:
     renewing_guard() noexcept = default;
 
-    /// Takes over a lock, and starts the thread.
+    /// Takes over a lock, and starts the thread or takes a spare one.
     ///
     /// @param held The guard of the lock. If it is empty, so is this one, which then needs no thread.
     /// @param options A limit for the renewals, and a function to call if the lease is lost.

@@ -37,6 +37,14 @@ TEST_F(RenewalThread, ThatCannotStartLeavesNoLockBehind) {
     }
 }
 
+TEST_F(RenewalThread, IsNotStartedForAShortHoldAfterTheFirst) {
+    const auto hold_briefly = [&] { renewing_guard{px_lock{redis, "thing"}.acquire(), {0s, [](auto&) {}}}.release(); };
+    const auto unlimited = threads_left;
+    for (int i = 0; i < 200; ++i)
+        hold_briefly();
+    EXPECT_LE(unlimited - threads_left, 20) << "two, and two more after each pause of the machine";
+}
+
 TEST_F(RenewalThread, BlocksSignalsExceptThoseOfACrash) {
     sigset_t blocked{};
     os::start_thread_without_signals([&] { ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked); }).join();

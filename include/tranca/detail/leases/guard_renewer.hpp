@@ -8,7 +8,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include <tranca/guard.hpp>
@@ -49,6 +48,7 @@ private:
 
 /// A guard and the thread that extends it, which takes turns with the application's calls. That thread may hang in a
 /// request, so on_lost is called by a second one, the watcher, which only waits for the end of the lease.
+/// Both stand by until the first renewal is due, so that a shorter hold can leave them to the next guard.
 class guard_renewer {
 public:
     /// Takes over `held`, which must not be empty, unless it throws errc::invalid_argument. See renewal_options.
@@ -98,7 +98,8 @@ public:
     /// Lets the lease run out, as after max_hold. Never blocks. commit() must not be called afterward.
     void stop_renewing() noexcept { change_phase(phase::renewing, phase::running_out); }
 
-    /// Ends the lease and waits for the threads. Returns the guard, which the caller then has to itself.
+    /// Ends the lease and waits for the threads that have started. Returns the guard, which the caller then has to
+    /// itself.
     guard& give_up() noexcept;
 
 private:
@@ -124,6 +125,7 @@ private:
             self.publish();
             self.changed_.notify_one();
             self.wake_watcher();
+            self.end_standby_if_lost();
         }
 
         guard_renewer& self;
@@ -153,7 +155,8 @@ private:
         return max_hold_.count() > 0 && held_for >= max_hold_;
     }
 
-    void start_threads();
+    void reserve_threads();
+    void end_standby_if_lost() noexcept;
 
     void renew_while_valid();
     void renew_if_due() noexcept;
@@ -182,12 +185,12 @@ private:
     std::mutex mutex_;
     std::condition_variable changed_;
     guard held_;
-    std::thread thread_;
+    standby_threads::reservation thread_;
 
     std::mutex watcher_mutex_;  // Protects cause_, and is never held during a request.
     std::condition_variable may_have_ended_;
     std::optional<error> cause_;  // The failure that would explain a loss.
-    std::thread watcher_;
+    standby_threads::reservation watcher_;
 };
 
 }  // namespace detail

@@ -26,15 +26,16 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
     events_ = std::exchange(held_.lease_.events, {});
     if (!store_->has_ttl()) return;
     try {
-        start_threads();
+        reserve_threads();
     } catch (const std::system_error& failure) {
         throw store_->cannot("renew", {errc::no_resources, failure.what()});
     }
 }
 
-TRANCA_INLINE void guard_renewer::start_threads() try {
+TRANCA_INLINE void guard_renewer::reserve_threads() try {
     const os::signal_mask signals_of_creator;  // The application's code may want to raise a signal.
-    thread_ = os::start_thread_without_signals([this, signals_of_creator] {
+    const auto first_renewal = clock::now() + time_until_renewal();
+    thread_ = store_->renewal_threads().reserve(first_renewal, [this, signals_of_creator] {
         renew_while_valid();
         wake_watcher();
         if (phase_ == phase::given_up || !events_.is_active()) return;
@@ -42,7 +43,7 @@ TRANCA_INLINE void guard_renewer::start_threads() try {
         report_loss();
     });
     if (!on_lost_) return;
-    watcher_ = os::start_thread_without_signals([this, signals_of_creator] {
+    watcher_ = store_->renewal_threads().reserve(first_renewal, [this, signals_of_creator] {
         const bool is_lost = wait_for_loss();
         if (!is_lost) return;
         signals_of_creator.apply_to_this_thread();
@@ -51,6 +52,13 @@ TRANCA_INLINE void guard_renewer::start_threads() try {
 } catch (...) {
     give_up();
     throw;
+}
+
+// A loss that the application's call has found must be reported now, rather than when the first renewal is due.
+TRANCA_INLINE void guard_renewer::end_standby_if_lost() noexcept {
+    if (phase_ == phase::given_up || lease_.is_valid(os::time_with_suspensions())) return;
+    if (thread_) store_->renewal_threads().start_now(*thread_);
+    if (watcher_) store_->renewal_threads().start_now(*watcher_);
 }
 
 TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store) {
@@ -69,9 +77,9 @@ TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
         changed_.notify_one();
     }
     for (auto* const each : {&thread_, &watcher_}) {
-        const bool is_in_callback = each->get_id() == std::this_thread::get_id();
-        if (is_in_callback) each->detach();
-        if (each->joinable()) each->join();
+        if (!*each) continue;
+        if (phase_ == phase::given_up) store_->renewal_threads().call_off(std::move(*each));
+        else store_->renewal_threads().finish(std::move(*each));  // The thread may still have to report the loss.
     }
     if (events_.is_active()) held_.lease_.events = std::exchange(events_, {});
     return held_;

@@ -91,6 +91,7 @@ public:
 
     [[nodiscard]] const client_state& client() const noexcept { return *client_; }
     [[nodiscard]] local_queues& waiters() const { return client_->waiters.get(); }
+    [[nodiscard]] standby_threads& renewal_threads() const { return client_->renewal_threads.get(); }
 
     /// Returns the key for a message, or all the keys of a multi_lock.
     [[nodiscard]] std::string description() const;

@@ -38,7 +38,9 @@ private:
         fifo_condition ended;
         std::thread::id owner;  // The thread that holds the lock or is acquiring it.
         renewing_guard held;
-        bool is_disposed = false;  // Leases are then left to expire.
+        clock::time_point held_since;
+        clock::time_point gap_end;  // Until then, the next thread leaves the lock to other processes.
+        bool is_disposed = false;   // Leases are then left to expire.
     };
 
     /// Waits in FIFO order until no other thread has its turn, and returns false after the timeout.

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <thread>
 #include <utility>
 
 #include <tranca/detail/system/exit_detection.hpp>
 #include <tranca/detail/util/scope_exit.hpp>
 #include <tranca/detail/util/strings.hpp>
+#include <tranca/detail/waiting/wait_policy.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -23,15 +25,19 @@ TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> l
 TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* adapter) noexcept {
     const bool may_be_exiting = os::may_be_destroyed_by_exit(adapter);  // Takes the loader's lock, so not under ours.
     auto& shared = state->turns_.get();
-    renewing_guard released_on_return;
+    renewing_guard own_hold;
     std::unique_lock lock{shared.mutex};
     const bool is_own_turn = shared.owner == std::this_thread::get_id();
     const bool is_foreign_turn = !is_own_turn && shared.owner != std::thread::id{};
     const bool is_in_use = is_foreign_turn || shared.ended.has_waiters() || may_be_exiting;
     shared.is_disposed = true;
-    if (is_own_turn) released_on_return = std::move(shared.held);
+    if (is_own_turn) own_hold = std::move(shared.held);
     if (!shared.held.empty()) shared.held.renewer_->stop_renewing();
     lock.unlock();
+    own_hold = {};
+
+    // Leaking the state leaks its connection too, whose spare threads would crash after a dlclose().
+    if (is_in_use) state->lock_->store_->renewal_threads().end_spares();
 
     static std::atomic<lockable_state*> leaked{nullptr};  // The list keeps leak detectors quiet.
     if (is_in_use) state->next_leaked_ = leaked.exchange(state);
@@ -59,14 +65,19 @@ TRANCA_INLINE bool lockable_state::try_lock_until(const wait_limit& limit) {
 
 TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
     auto& shared = turns_.get();
+    const auto deadline = deadline_after(std::clamp(timeout, milliseconds::zero(), longest_duration));
     const auto is_free = [&] { return shared.owner == std::thread::id{}; };
     std::unique_lock lock{shared.mutex};
     // A single attempt ignores the order, because std::scoped_lock would otherwise keep failing while anyone waits.
     const bool is_single_attempt = timeout <= milliseconds::zero();
     const bool has_turn =
         is_single_attempt ? is_free() : shared.ended.wait_for(lock, (std::min)(timeout, longest_duration), is_free);
-    if (has_turn) shared.owner = std::this_thread::get_id();
-    return has_turn;
+    if (!has_turn) return false;
+    shared.owner = std::this_thread::get_id();
+    const auto gap_end = (std::min)(shared.gap_end, deadline);
+    lock.unlock();
+    std::this_thread::sleep_until(gap_end);
+    return true;
 }
 
 TRANCA_INLINE void lockable_state::keep(renewing_guard held) noexcept {
@@ -74,15 +85,18 @@ TRANCA_INLINE void lockable_state::keep(renewing_guard held) noexcept {
     const std::lock_guard lock{shared.mutex};
     if (shared.is_disposed) held.renewer_->stop_renewing();
     shared.held = std::move(held);
+    shared.held_since = clock::now();
 }
 
 TRANCA_INLINE void lockable_state::end_turn() noexcept {
     auto& shared = turns_.get();
     std::unique_lock lock{shared.mutex};
     renewing_guard held = std::move(shared.held);
+    const auto gap = held.empty() ? clock::duration{} : gap_for_other_processes(clock::now() - shared.held_since);
     lock.unlock();
     held = {};
     lock.lock();
+    if (shared.ended.has_waiters()) shared.gap_end = clock::now() + gap;
     shared.owner = {};
     shared.ended.notify();
 }

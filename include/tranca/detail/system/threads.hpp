@@ -36,6 +36,21 @@ inline void use_scheduling_of_main_thread() noexcept {
 #endif
 }
 
+/// Returns the scheduling policy and the nice value that a new thread would inherit, or zeros outside Linux.
+[[nodiscard]] inline std::pair<int, int> priority_of_this_thread() noexcept {
+#ifdef __linux__
+    return {::sched_getscheduler(0), ::getpriority(PRIO_PROCESS, 0)};
+#else
+    return {};
+#endif
+}
+
+#ifdef _WIN32  // Joining a thread hangs while a DLL is being unloaded, which is when its static connection would do so.
+inline constexpr bool may_keep_idle_threads = false;
+#else
+inline constexpr bool may_keep_idle_threads = true;
+#endif
+
 /// The signals that the thread which created this object was blocking at that time.
 class signal_mask {
 public:

@@ -229,9 +229,8 @@ private:
         auto* const front = front_of(line);
         if (front == nullptr || !front->front_since || front->has_held_back) return;
         front->has_held_back = true;
-        const auto gap = std::min<clock::duration>((now - *front->front_since) / 10, milliseconds{10});
-        const bool outlasts_waking_up = gap > std::chrono::microseconds{100};
-        if (outlasts_waking_up) line.held_back_until = now + gap;
+        const auto gap = gap_for_other_processes(now - *front->front_since);
+        if (gap > clock::duration::zero()) line.held_back_until = now + gap;
     }
 
     static void announce_vacancy(queue& line, clock::time_point now) noexcept {

@@ -41,6 +41,14 @@ private:
     milliseconds longest_;
 };
 
+/// Returns for how long our threads leave a lock free after keeping it for `time_held`. If they passed it on without a
+/// break, other processes would never find it free.
+[[nodiscard]] inline clock::duration gap_for_other_processes(clock::duration time_held) noexcept {
+    const auto gap = std::min<clock::duration>(time_held / 10, milliseconds{10});
+    const bool outlasts_waking_up = gap > std::chrono::microseconds{100};
+    return outlasts_waking_up ? gap : clock::duration::zero();
+}
+
 /// What a thread waits for. Threads with equal terms share a queue, because any of them can poll for the others.
 struct wait_terms {
     const std::vector<std::string>& keys;

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <tranca/time.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// A thread that sleeps until its work is due. Only standby_threads uses the members, under its mutex.
+struct standby_thread {
+    std::function<void()> work;  ///< Empty while the thread is spare, in which case it ends at `due`.
+    clock::time_point due;
+    clock::time_point wakes_at = (clock::time_point::min)();
+    std::condition_variable changed;
+    std::pair<int, int> priority;  ///< That of its creator, which it has inherited.
+    /// A thread ends after its work, so that no callback inherits the signal mask or the thread_locals of another.
+    bool has_started = false;
+    std::thread thread;
+};
+
+/// The threads of one connection's renewing guards. Most guards end before their first renewal, and starting a thread
+/// would take longer than their lock does. Such a guard therefore leaves its thread to the next one, which can usually
+/// take it without waking it. This class is thread-safe.
+class standby_threads {
+public:
+    /// Must be passed to call_off() or finish() in the end.
+    using reservation = std::unique_ptr<standby_thread>;
+
+    ~standby_threads() { end_spares(); }
+
+    /// Returns a thread that will call `work` at the time `due`. Throws std::system_error if none can be started.
+    [[nodiscard]] reservation reserve(clock::time_point due, std::function<void()> work);
+
+    void start_now(standby_thread& reserved) noexcept;
+
+    /// Makes the thread spare, or waits for its work if that has already started.
+    void call_off(reservation reserved) noexcept;
+
+    /// Starts the work now and waits for it, unless the work itself is the caller.
+    void finish(reservation reserved) noexcept;
+
+    void end_spares() noexcept;
+
+private:
+    void run(standby_thread& self);
+    static void set_due(standby_thread& sleeper, clock::time_point due) noexcept;
+
+    std::mutex mutex_;
+    std::vector<reservation> spares_;  // The most recently used one is last.
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
+
+#ifndef TRANCA_COMPILED_LIB
+#include <tranca/detail/renewal/standby_threads.ipp>
+#endif
