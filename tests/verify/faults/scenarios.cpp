@@ -321,6 +321,15 @@ std::vector<scenario> make_scenarios() {
             threads.environment.load.threads = 6;
         }
     }
+    // Threads with separate locks keep two contexts so busy that their claims and releases share pipelines.
+    for (const auto& [title, faults] :
+         {std::pair{"batches_links", connection_faults}, {"batches_states", server_faults}}) {
+        auto& batches = add(make_faulty("fenced", title, faults, for_servers));
+        batches.environment.clients = 2;
+        batches.environment.load.threads = 24;
+        batches.environment.load.locks = 24;
+        batches.environment.load.max_connections = 2;
+    }
     add(make_faulty("fenced", "pauses", {"stop_client"}, for_clients));
     add(make_faulty("atomic_semaphore", "clients", {"kill_client"}, for_clients));
     // The semaphore from Redis in Action sets no TTL on its keys.

@@ -22,6 +22,8 @@ void each_field(workload_settings& settings, const auto& use) {
     use("seed", settings.seed);
     use("client", settings.client);
     use("threads", settings.threads);
+    use("max_connections", settings.max_connections);
+    use("locks", settings.locks);
     use("ttl", settings.ttl);
     use("wait", settings.wait);
     use("hold", settings.hold);
@@ -36,6 +38,7 @@ std::string with_options(const std::string& url, const workload_settings& settin
     const auto timeout = std::to_string(settings.command_timeout.count()) + "ms";
     auto result =
         url + (url.find('?') == url.npos ? '?' : '&') + "command_timeout=" + timeout + "&connect_timeout=" + timeout;
+    result += "&max_connections=" + std::to_string(settings.max_connections);
     if (settings.check_every > 0ms) result += "&check_every=" + std::to_string(settings.check_every.count()) + "ms";
     return result;
 }
@@ -84,6 +87,7 @@ turn workload::next(std::mt19937_64& random, std::size_t thread) const {
         kind = mixed_redlock_kinds.at(std::min(thread, mixed_redlock_kinds.size() - 1));
         name = kind + std::to_string(thread);
     }
+    if (settings_.locks > 1) name += std::to_string(random() % settings_.locks);
     if (settings_.pace == pace::brief) name += std::to_string(now() / (25 * per_ms));
     const bool reads = kind == "read_write" && random() % 3 != 0;
     if (reads) {

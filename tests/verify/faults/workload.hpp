@@ -44,6 +44,8 @@ struct workload_settings {
     std::uint64_t seed{1};
     std::int64_t client{0};
     std::int64_t threads{1};
+    std::int64_t max_connections{16};
+    std::uint64_t locks{1};  // the number of names from which each turn chooses
     milliseconds ttl{400};
     milliseconds wait{100};
     milliseconds hold{4};  // upper bound

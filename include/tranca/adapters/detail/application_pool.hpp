@@ -48,9 +48,9 @@ public:
     application_pool(std::function<std::shared_ptr<redisContext>()> lend, bool is_thread_safe)
         : lend_(std::move(lend)), is_thread_safe_(is_thread_safe) {}
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& options) override {
         const auto context = borrow_open_context();
-        auto replies = hiredis::lent_round_trip(*context, commands, undo);
+        auto replies = hiredis::lent_round_trip(*context, commands, options.undo);
         hiredis::invalidate_if_demoted(*context, commands, replies);
         return replies;
     }

@@ -18,10 +18,10 @@ class borrowed_context final : public session {
 public:
     explicit borrowed_context(redisContext& context) { reset(context); }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& options) override {
         const turn exclusive{state_.get()};
         if (exclusive.shared.context == nullptr) throw error(errc::forked, "the borrowed redisContext");
-        return hiredis::lent_round_trip(*exclusive.shared.context, commands, undo);
+        return hiredis::lent_round_trip(*exclusive.shared.context, commands, options.undo);
     }
 
     bool can_reconnect() const noexcept override { return false; }

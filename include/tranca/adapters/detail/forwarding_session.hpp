@@ -47,7 +47,7 @@ public:
     forwarding_session(function run, bool may_resend, bool is_thread_safe)
         : run_(std::move(run)), may_resend_(may_resend), is_thread_safe_(is_thread_safe) {}
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& /*undo*/) override {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& /*options*/) override {
         std::vector<reply> replies;
         try {
             for (const auto& each : commands)
@@ -60,7 +60,7 @@ public:
     }
 
     // MULTI and EXEC could reach different connections of a pool.
-    reply transaction(std::vector<command_words> commands, const undo_command& /*undo*/) override {
+    reply transaction(std::vector<command_words> commands, const send_options& /*options*/) override {
         const auto script = std::string{run_commands_function} + "return (run_commands(1))";
         const scripted_transaction request{commands, {}, {}};
         auto replies = command(request.eval(script));

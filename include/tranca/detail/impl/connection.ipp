@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <tranca/detail/protocol/failed_command.hpp>
+#include <tranca/detail/session/batching_pool.hpp>
 #include <tranca/detail/session/cluster_session.hpp>
 #include <tranca/detail/session/owned_pool.hpp>
 #include <tranca/detail/session/sentinel_session.hpp>
@@ -50,6 +51,7 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
 [[nodiscard]] inline std::shared_ptr<session> make_session(const connection_options& options) {
     if (!options.cluster.empty()) return std::make_shared<cluster_session>(options);
     if (!options.sentinels.empty()) return std::make_shared<sentinel_session>(options);
+    if (options.unix_socket.empty()) return std::make_shared<batching_pool>(options);
     return std::make_shared<owned_pool>(options);
 }
 

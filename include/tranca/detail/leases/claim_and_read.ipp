@@ -31,7 +31,7 @@ return replies
 )lua";
     const auto script = std::string{run_commands_function}.append(set_and_read);
     const scripted_transaction request{reads, {key}, {owner, ttl_ms}};
-    const auto replies = redis.command(request.eval(script));
+    const auto replies = redis.unbatched_command(request.eval(script));
     if (replies.is_nil()) return false;
     require_all_succeeded(replies, reads);
     redis.replies = replies;

@@ -22,6 +22,9 @@ public:
 
     reply command(const command_words& words);
 
+    /// For a script that includes the application's commands, which may be slow or have large replies.
+    reply unbatched_command(const command_words& words);
+
     reply transaction(std::vector<command_words> commands);
 
     /// Runs a script that calls must_wait(), with the lock and `second_key` as its first keys, and the owner token and

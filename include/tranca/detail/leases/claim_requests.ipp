@@ -3,20 +3,30 @@
 #include <tranca/detail/leases/claim_requests.hpp>
 
 #include <tranca/detail/protocol/queue_scripts.hpp>
+#include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
 TRANCA_INLINE claim_requests::claim_requests(const server_store& store, const std::string& owner, ticket* place)
-    : store_(store), owner_(owner), ticket_(place), undo_([this] { return store_.release_command(owner_); }) {}
+    : store_(store),
+      owner_(owner),
+      ticket_(place),
+      undo_([this] { return command_list{store_.release_command(owner_)}; }) {}
 
+// The other commands are steps of the book's first two locks, whose key has no TTL yet if a batch fails.
 TRANCA_INLINE reply claim_requests::command(const command_words& words) {
-    return answered(store_.redis.command(words, undo_));
+    const bool may_be_batched = is_one_of(words.front(), {"SET", "EVAL"});
+    return answered(store_.redis.command(words, {undo_, may_be_batched}));
+}
+
+TRANCA_INLINE reply claim_requests::unbatched_command(const command_words& words) {
+    return answered(store_.redis.command(words, {undo_}));
 }
 
 TRANCA_INLINE reply claim_requests::transaction(std::vector<command_words> commands) {
-    auto results = answered(store_.redis.transaction(std::move(commands), undo_));
+    auto results = answered(store_.redis.transaction(std::move(commands), {undo_}));
     for (const auto& each : results)
         reject_integer_in_string(each);
     return results;

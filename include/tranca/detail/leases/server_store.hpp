@@ -69,7 +69,7 @@ private:
                                            std::optional<std::chrono::nanoseconds> old_end) const final;
     release_outcome run_release(const std::string& owner) const final;
     std::optional<commit_outcome> run_transaction(const scripted_transaction& request) const;
-    ownership run_script(const arguments& eval) const;
+    ownership run_script(const arguments& eval, const send_options& options = {}) const;
 
     recovery_state& failures_;
 };

@@ -46,7 +46,7 @@ TRANCA_INLINE bool server_store::send_extension(const std::string& owner) const 
 
 TRANCA_INLINE release_outcome server_store::run_release(const std::string& owner) const {
     auto retries = begin(operation::repeatable);
-    const auto found = retries.run([&] { return run_script(release_command(owner)); });
+    const auto found = retries.run([&] { return run_script(release_command(owner), as_release()); });
     return {found, retries.outcome() == effect::in_doubt || redis.may_resend()};
 }
 
@@ -61,9 +61,9 @@ TRANCA_INLINE void server_store::release_later(const std::string& owner) const n
 }
 
 // The scripts are so short that EVALSHA, which needs a fallback, would gain little.
-TRANCA_INLINE ownership server_store::run_script(const arguments& eval) const {
+TRANCA_INLINE ownership server_store::run_script(const arguments& eval, const send_options& options) const {
     try {
-        return to_ownership(redis.command(words_of(eval)).integer());
+        return to_ownership(redis.command(words_of(eval), options).integer());
     } catch (const error& failure) {
         if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
             return ownership::foreign;

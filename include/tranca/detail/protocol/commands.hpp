@@ -16,8 +16,8 @@ namespace detail {
 /// The name of a command, followed by its arguments.
 using command_words = std::vector<std::string_view>;
 
-/// Returns the command that takes back a request, for a server that may still run it after its timeout. May be empty.
-using undo_command = std::function<arguments()>;
+/// Returns the commands that take back a request, for a server that may still run it after its timeout. May be empty.
+using undo_command = std::function<command_list()>;
 
 /// Returns views of a command, which has to outlive them.
 [[nodiscard]] command_words words_of(const arguments& command);

@@ -73,7 +73,7 @@ TRANCA_INLINE void recovery::repeat_releases() {
 // Returns false if the release is worth repeating. The caller's operation keeps its own result in any case.
 TRANCA_INLINE bool recovery::send(const arguments& release) {
     try {
-        const auto result = redis_.pipeline({words_of(release)}).front();
+        const auto result = redis_.pipeline({words_of(release)}, as_release()).front();
         return !result.is_error() || !hiredis::is_unavailable(result.text());
     } catch (const std::exception&) {
         return false;

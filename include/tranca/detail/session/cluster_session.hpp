@@ -102,15 +102,16 @@ private:
     }
 
     std::vector<reply> send(const slot_map& map, const node_ptr& owner, const std::vector<command_words>& commands,
-                            const undo_command& undo) override {
-        auto replies = owner->requests.pipeline(commands, undo);
+                            const send_options& options) override {
+        auto replies = owner->requests.pipeline(commands, options);
         if (is_transaction(commands) || commands.size() == 1)
-            return follow(map, owner, commands, std::move(replies), undo);
+            return follow(map, owner, commands, std::move(replies), options);
 
         // The redirected commands of a pipeline go one by one, because the others have run.
         try {
             for (std::size_t i = 0; i < replies.size(); ++i)
-                if (replies[i].is_error()) replies[i] = follow(map, owner, {commands[i]}, {replies[i]}, undo).front();
+                if (replies[i].is_error())
+                    replies[i] = follow(map, owner, {commands[i]}, {replies[i]}, options).front();
         } catch (const error& failure) {
             throw with_effect(failure, effect::in_doubt);
         }
@@ -119,7 +120,7 @@ private:
 
     // Sends one command or a transaction on, for as long as its replies are a redirect.
     std::vector<reply> follow(const slot_map& map, node_ptr sender, const std::vector<command_words>& commands,
-                              std::vector<reply> replies, const undo_command& undo) {
+                              std::vector<reply> replies, const send_options& options) {
         constexpr int max_redirects = 5;
         for (int count = 0;; ++count) {
             const auto next = redirect_in(replies);
@@ -131,7 +132,7 @@ private:
 
             auto request = commands;
             if (next->needs_asking) request.insert(request.begin(), command_words{"ASKING"});
-            replies = sender->requests.pipeline(request, undo);
+            replies = sender->requests.pipeline(request, options);
             if (next->needs_asking) replies.erase(replies.begin());
         }
     }
@@ -186,7 +187,7 @@ private:
         if (address.host.empty() || address.host == "?") address.host = sender.address.host;
         for (const auto& each : known)
             if (each->is_at(address)) return each;
-        return std::make_shared<node>(options(), address);
+        return std::make_shared<node>(settings(), address);
     }
 
     std::vector<node_ptr> seeds_;

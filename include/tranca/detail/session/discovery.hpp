@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include <tranca/detail/session/owned_pool.hpp>
+#include <tranca/detail/session/batching_pool.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -29,7 +29,7 @@ struct node {
     }
 
     const server_address address;
-    owned_pool requests;
+    batching_pool requests;
     owned_pool discovery;  ///< Has short timeouts, because requests are waiting, and another node may know as well.
     clock::time_point rests_until = (clock::time_point::min)();
 
@@ -96,12 +96,12 @@ class discovering_session : public session {
 public:
     // Only a request that has certainly not run is sent again. A failure in doubt does not cause a check either,
     // because a slow command says nothing about the route.
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) final {
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& options) final {
         const auto route = current_route();
         const auto master = master_for(route, commands);
         std::vector<reply> replies;
         try {
-            replies = send(*route, master, commands, undo);
+            replies = send(*route, master, commands, options);
         } catch (const error& failure) {
             if (failure.in_doubt()) throw;
             const bool is_replaced = look_for_successor(master, commands);
@@ -110,7 +110,7 @@ public:
                 throw;
             }
             const auto new_route = current_route();
-            return send(*new_route, master_for(new_route, commands), commands, undo);
+            return send(*new_route, master_for(new_route, commands), commands, options);
         }
         if (std::any_of(replies.begin(), replies.end(), suggests_failover)) look_for_successor(master, commands);
         return replies;
@@ -129,19 +129,19 @@ public:
         return known.failure;
     }
 
-    int max_requests() const noexcept final { return options().max_connections; }
+    int max_requests() const noexcept final { return settings().max_connections; }
     bool is_thread_safe() const noexcept final { return true; }
     bool follows_failovers() const noexcept final { return true; }
 
 protected:
     using route_ptr = std::shared_ptr<Route>;
 
-    discovering_session(const connection_options& settings, milliseconds default_interval)
-        : options_(settings), interval_(settings.check_every.value_or(default_interval)) {
-        hiredis::validate(settings);
+    discovering_session(const connection_options& given, milliseconds default_interval)
+        : settings_(given), interval_(given.check_every.value_or(default_interval)) {
+        hiredis::validate(given);
     }
 
-    [[nodiscard]] const connection_options& options() const noexcept { return options_; }
+    [[nodiscard]] const connection_options& settings() const noexcept { return settings_; }
 
     /// Returns the route without checking it, which is null if none is known.
     [[nodiscard]] route_ptr last_route() {
@@ -221,11 +221,11 @@ private:
 
     /// Sends a request to `master`, and on to wherever that redirects it.
     virtual std::vector<reply> send(const Route& /*route*/, const node_ptr& master,
-                                    const std::vector<command_words>& commands, const undo_command& undo) {
-        return master->requests.pipeline(commands, undo);
+                                    const std::vector<command_words>& commands, const send_options& options) {
+        return master->requests.pipeline(commands, options);
     }
 
-    const connection_options options_;
+    const connection_options settings_;
     const milliseconds interval_;
     // All clients notice a failure at the same time, so a fleet that has raised check_every needs a longer pause too.
     const milliseconds early_interval_ = (std::max)(interval_ / 10, shortest_interval);

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <new>
 #include <optional>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -25,7 +26,7 @@ namespace detail {
 ///
 /// The contexts of one *generation* all have the same address. When one of them fails, the others are probably stale
 /// too, so the pool closes them and starts a new generation.
-class owned_pool final : public session {
+class owned_pool : public session {
 public:
     explicit owned_pool(const connection_options& options)
         : owned_pool(options.max_connections, options.command_timeout) {
@@ -47,15 +48,9 @@ public:
         };
     }
 
-    std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo) override {
-        try {
-            return run(commands, undo, milliseconds::zero());
-        } catch (const error& failure) {
-            // The caller may have many servers. A failure to connect names this one already.
-            const bool lacks_address = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
-            if (!lacks_address || address_.empty()) throw;
-            throw with_text(failure, printable(address_) + ": " + failure.text());
-        }
+    std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& options) override {
+        follow_host_name();
+        return run(commands, options.undo, clock::now());
     }
 
     // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking keeps
@@ -68,7 +63,8 @@ public:
         if (is_over_quota || clock::now() < pool.may_block_from.load()) return std::nullopt;
         const bool has_previous_block_worked = pool.has_last_block_worked;
         try {
-            auto result = run({words}, {}, time + block_overrun).front();
+            follow_host_name();
+            auto result = run({words}, {}, clock::now(), time + block_overrun).front();
             if (result.is_error()) throw hiredis::to_error(result.text());
             pool.has_last_block_worked = true;
             return result;
@@ -82,6 +78,60 @@ public:
     std::string_view address() const noexcept override { return address_; }
     int max_requests() const noexcept override { return max_size_; }
     bool is_thread_safe() const noexcept override { return true; }
+
+protected:
+    // DNS has no timeout, so one request resolves the name again while the others go on, and a slow answer postpones
+    // the next lookup. Without an answer, the address stays.
+    void follow_host_name() {
+        if (!watched_) return;
+        auto& pool = state_.get();
+        std::unique_lock lock{pool.mutex};
+        const auto start = clock::now();
+        if (start < pool.next_lookup || pool.generation_size == 0) return;
+        pool.next_lookup = start + std::chrono::minutes{10};  // Until this lookup has ended.
+        const auto current = pool.address;
+        lock.unlock();
+        const auto found = os::look_up(watched_->host, watched_->port).addresses;
+        lock.lock();
+        pool.next_lookup = start + std::max<clock::duration>(watched_->interval, 20 * (clock::now() - start));
+        const bool has_moved = !found.empty() && std::find(found.begin(), found.end(), current) == found.end();
+        if (has_moved && pool.address == current) start_generation(pool);
+    }
+
+    /// Sends a request that began to wait for a context at `start`.
+    std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo,
+                           clock::time_point start, milliseconds extra_time = {}) {
+        return with_context(start,
+                            [&](hiredis::owned_context& context) { return context.run(commands, undo, extra_time); });
+    }
+
+    /// Lends a context to `work`, and returns its result. Calls `before_opening`, under the pool's mutex, if this
+    /// thread has to open one.
+    template <class Work>
+    std::invoke_result_t<Work, hiredis::owned_context&> with_context(
+        clock::time_point start, const Work& work, const std::function<void()>& before_opening = {}) try {
+        for (;; start = clock::now()) {
+            request use{state_.get()};
+            const bool is_reused = lend(use, start, before_opening);
+            use.is_closed = is_reused && use.context->may_be_closed();
+            if (use.is_closed) continue;
+            auto result = work(*use.context);
+            has_worked_ = true;
+            return result;
+        }
+    } catch (const error& failure) {
+        // The caller may have many servers. A failure to connect names this one already.
+        const bool lacks_address = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
+        if (!lacks_address || address_.empty()) throw;
+        throw with_text(failure, printable(address_) + ": " + failure.text());
+    }
+
+    /// Returns whether a request would have to wait for a context.
+    [[nodiscard]] bool is_busy() {
+        auto& pool = state_.get();
+        const std::lock_guard lock{pool.mutex};
+        return pool.available.has_waiters() || !can_lend(pool);
+    }
 
 private:
     using context_role = hiredis::context_role;
@@ -140,47 +190,19 @@ private:
         if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
     }
 
-    std::vector<reply> run(const std::vector<command_words>& commands, const undo_command& undo,
-                           milliseconds extra_time) {
-        if (watched_) follow_host_name(state_.get());
-        for (;;) {
-            request use{state_.get()};
-            const bool is_reused = lend(use);
-            use.is_closed = is_reused && use.context->may_be_closed();
-            if (use.is_closed) continue;
-            auto replies = use.context->run(commands, undo, extra_time);
-            has_worked_ = true;
-            return replies;
-        }
-    }
-
-    // DNS has no timeout, so one request resolves the name again while the others go on, and a slow answer postpones
-    // the next lookup. Without an answer, the address stays.
-    void follow_host_name(state& pool) const {
-        std::unique_lock lock{pool.mutex};
-        const auto start = clock::now();
-        if (start < pool.next_lookup || pool.generation_size == 0) return;
-        pool.next_lookup = start + std::chrono::minutes{10};  // Until this lookup has ended.
-        const auto current = pool.address;
-        lock.unlock();
-        const auto found = os::look_up(watched_->host, watched_->port).addresses;
-        lock.lock();
-        pool.next_lookup = start + std::max<clock::duration>(watched_->interval, 20 * (clock::now() - start));
-        const bool has_moved = !found.empty() && std::find(found.begin(), found.end(), current) == found.end();
-        if (has_moved && pool.address == current) start_generation(pool);
-    }
-
     // Gives the request a context, and returns whether that has been used before.
-    bool lend(request& use) const {
+    bool lend(request& use, clock::time_point start, const std::function<void()>& before_opening) const {
         auto& pool = use.pool;
         std::unique_lock lock{pool.mutex};
-        while (!use.context) {
-            const auto timeout = pool.timeout.value_or(initial_timeout_);
-            pool.available.wait(lock, timeout, [&] { return !pool.idle.empty() || may_open(pool); });
+        for (; !use.context; start = clock::now()) {
+            const auto time_waited = std::chrono::floor<milliseconds>(clock::now() - start);
+            const auto timeout = pool.timeout.value_or(initial_timeout_) - time_waited;
+            pool.available.wait(lock, timeout, [&] { return can_lend(pool); });
             if (!pool.idle.empty()) {
                 take_idle(use);
                 return true;
             }
+            if (before_opening) before_opening();
             open(use, lock);
         }
         return false;
@@ -192,6 +214,8 @@ private:
         if (pool.is_opening || pool.in_use >= max_size_) return false;
         return pool.generation_size == 0 || clock::now() >= pool.refused_until;
     }
+
+    [[nodiscard]] bool can_lend(const state& pool) const { return !pool.idle.empty() || may_open(pool); }
 
     [[nodiscard]] context_role next_role(const state& pool) const noexcept {
         if (pool.generation_size > 0) return context_role::addition;

@@ -174,9 +174,10 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
     }
 }
 
-/// Writes as much of a command as the socket takes at once, and ignores any failure. The context is unusable afterward.
-inline void send_without_waiting(redisContext& context, const arguments& command) {
-    const auto request = encode({words_of(command)});
+/// Writes as much of the commands as the socket takes at once, and ignores any failure. The context is unusable
+/// afterward.
+inline void send_without_waiting(redisContext& context, const command_list& commands) {
+    const auto request = encode(words_of(commands));
     if (context.err != 0) return;
     os::set_blocking(context.fd, false);
     const os::sigpipe_guard no_sigpipe{context.fd};

@@ -40,7 +40,7 @@ private:
         const bool may_be_stale = sentinels_.size() == 1 && named_ && epoch < epoch_;
         const bool is_believed = !may_be_stale || !may_still_be_master(*named_);
         if (is_believed) {
-            if (!named_ || !named_->is_at(address)) named_ = std::make_shared<node>(options(), address);
+            if (!named_ || !named_->is_at(address)) named_ = std::make_shared<node>(settings(), address);
             epoch_ = epoch;
         }
         if (master == named_) return;
@@ -83,7 +83,7 @@ private:
 
     // During a failover, SENTINEL MASTER has the new epoch with the old address. If an ACL denies it, the epoch is 0.
     answer ask(node& sentinel) const {
-        const auto& name = options().master_name;
+        const auto& name = settings().master_name;
         const auto replies = sentinel.discovery.pipeline(
             {{"SENTINEL", "MASTER", name}, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name}}, {});
         const auto& fields = replies[0];

@@ -25,6 +25,14 @@ void reject_integer_in_string(const reply& result);
 
 using key_filter = std::function<bool(std::string_view key)>;
 
+/// What a session may do with a request besides sending it.
+struct send_options {
+    undo_command undo{};
+    bool may_be_batched = false;  ///< Whether it may share a pipeline with other threads. See batching_pool.hpp.
+};
+
+inline send_options as_release() { return {/*undo=*/{}, /*may_be_batched=*/true}; }
+
 /// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
 /// never repeats a request that may have run, and keeps no state on the server from one to the next.
 class session {
@@ -34,10 +42,11 @@ public:
     virtual ~session() = default;
 
     /// Returns one reply per command, including error replies.
-    virtual std::vector<reply> pipeline(const std::vector<command_words>& commands, const undo_command& undo = {}) = 0;
+    virtual std::vector<reply> pipeline(const std::vector<command_words>& commands,
+                                        const send_options& options = {}) = 0;
 
     /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
-    virtual reply transaction(std::vector<command_words> commands, const undo_command& undo = {});
+    virtual reply transaction(std::vector<command_words> commands, const send_options& options = {});
 
     /// Runs a command that may block for `time`. Returns nothing if that fails, or if no context can be spared.
     virtual std::optional<reply> try_blocking(const command_words& /*words*/, milliseconds /*time*/) { return {}; }
@@ -75,7 +84,7 @@ public:
     [[nodiscard]] virtual bool is_thread_safe() const noexcept = 0;
 
     /// Runs one of the library's commands, and throws for an error reply.
-    reply command(const command_words& words, const undo_command& undo = {});
+    reply command(const command_words& words, const send_options& options = {});
 
     /// Runs one of the application's commands, whose error replies are less predictable.
     reply application_command(const command_words& words);

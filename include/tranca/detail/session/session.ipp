@@ -33,10 +33,10 @@ TRANCA_INLINE session::session(int hiredis_version) {
     return false;
 }
 
-TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, const undo_command& undo) {
+TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, const send_options& options) {
     commands.insert(commands.begin(), command_words{"MULTI"});
     commands.push_back(command_words{"EXEC"});
-    const auto replies = pipeline(commands, undo);
+    const auto replies = pipeline(commands, options);
     for (std::size_t i = 0; i < replies.size(); ++i) {
         if (!replies[i].is_error()) continue;
         const bool is_multi_or_exec = i == 0 || i + 1 == replies.size();
@@ -56,8 +56,8 @@ TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, co
     return results;
 }
 
-TRANCA_INLINE reply session::command(const command_words& words, const undo_command& undo) {
-    auto result = pipeline({words}, undo).front();
+TRANCA_INLINE reply session::command(const command_words& words, const send_options& options) {
+    auto result = pipeline({words}, options).front();
     if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
     reject_integer_in_string(result);
     return result;
