@@ -1,6 +1,7 @@
-// The workloads in which px_lock is compared with raw hiredis and with other libraries. A client stands for one
-// process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely runs on the same
-// host in production. The hot lock also measures fifo_lock and read_write_lock.
+// The workloads in which px_lock, with and without renewal, is compared with raw hiredis and with other libraries. A
+// client stands for one process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely
+// runs on the same host in production. Contention, the handover and the hot lock also measure fifo_lock, and the hot
+// lock measures read_write_lock.
 
 #include <map>
 #include <string>
@@ -14,6 +15,11 @@ namespace {
 workload updates(int clients, deployment servers, std::int64_t operations) {
     return {
         .kind = pattern::updates, .threads = clients, .clients = clients, .servers = servers, .operations = operations};
+}
+
+// The threads of one client each use a lock of their own.
+workload separate_locks(int threads, deployment servers, std::int64_t operations) {
+    return {.threads = threads, .names = threads, .servers = servers, .operations = operations};
 }
 
 // Sixteen clients contend for one lock. The critical section is long enough to detect overlapping holders. The number
@@ -49,7 +55,10 @@ const std::map<std::string, workload> lock_workloads{
     {"uncontended_mutex", {}},
     {"rtt_1ms_uncontended", {.servers = deployment::rtt_1ms, .operations = 100}},
     {"separate_locks_8", {.threads = 8, .names = 8}},
-    {"separate_locks_512", {.threads = 512, .names = 512, .operations = 25'600}},
+    {"separate_locks_16", separate_locks(16, deployment::single, 6'400)},
+    {"separate_locks_64", separate_locks(64, deployment::single, 6'400)},
+    {"separate_locks_512", separate_locks(512, deployment::single, 25'600)},
+    {"rtt_1ms_separate_locks_512", separate_locks(512, deployment::rtt_1ms, 12'800)},
     {"contended_mutex", contention(deployment::single, 1600)},
     {"rtt_1ms_contended", contention(deployment::rtt_1ms, 400)},
     {"hot_lock_1x256", hot_lock(1, 256)},
@@ -59,11 +68,9 @@ const std::map<std::string, workload> lock_workloads{
 };
 
 bool add_lock_workloads() {
-    for (const auto& [name, spec] : lock_workloads) {
-        auto ours = tranca_px_lock();
-        ours.thread_safe = spec.kind == pattern::turns;  // The threads of a client then share its connection.
-        add_with_peers(name, spec, {baseline_of(spec), ours});
-    }
+    const auto renewed = tranca_px_lock<renewing_guard>("tranca_px_lock_renewed");
+    for (const auto& [name, spec] : lock_workloads)
+        add_with_peers(name, spec, {baseline_of(spec), tranca_px_lock(), renewed});
     const lock_options equal_pauses{.poll = milliseconds{5}, .max_poll = milliseconds{5}};
     return add("hot_lock_64x1", lock_workloads.at("hot_lock_64x1"),
                {tranca_px_lock("tranca_px_lock_5ms", equal_pauses)});
@@ -98,6 +105,13 @@ bool add_queued(const std::string& name, lock_type type) {
     spec.type = type;
     return add_with_redisson(name, spec, type == lock_type::fifo ? "fifo_lock" : "read_write_lock", make_queued_client);
 }
+
+bool add_fifo_lock(const std::string& name) {
+    return add(name, lock_workloads.at(name), {{"tranca_fifo_lock", make_queued_client}});
+}
+
+const bool fifo_locks =
+    add_fifo_lock("contended_mutex") && add_fifo_lock("rtt_1ms_contended") && add_fifo_lock("hand_over");
 
 const bool queued_locks =
     add_queued("hot_lock_1x256", lock_type::fifo) && add_queued("hot_lock_4x16", lock_type::fifo) &&

@@ -200,16 +200,6 @@ private:
         "return expiry and tonumber(expiry) > now and 1 or 0");
 };
 
-// A px_lock whose guard starts and joins a thread, although it is released long before its first renewal.
-struct renewed_px_lock {
-    renewed_px_lock(const connection& redis, const std::string& name, const lock_options& options)
-        : lock(redis, name, options) {}
-
-    [[nodiscard]] renewing_guard acquire() const { return renewing_guard{lock.acquire()}; }
-
-    px_lock lock;
-};
-
 template <class Primitive>
 Primitive make_primitive(const connection& redis, const std::string& name, const client_settings& settings) {
     if constexpr (std::is_same_v<Primitive, naive_lock>) return {redis, name};
@@ -220,12 +210,12 @@ Primitive make_primitive(const connection& redis, const std::string& name, const
     else return {redis, name, {.ttl = settings.lease}};
 }
 
-template <class Primitive, class Baseline>
+template <class Primitive, class Baseline, class Guard = guard>
 bool add_stage(const std::string& title) {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
         const connection redis{settings.servers.front()};
         return [=](const std::string& name) {
-            return std::make_unique<tranca_lock<Primitive>>(make_primitive<Primitive>(redis, name, settings));
+            return std::make_unique<tranca_lock<Primitive, Guard>>(make_primitive<Primitive>(redis, name, settings));
         };
     };
     return add("primitive_" + title, {},
@@ -240,7 +230,7 @@ const bool stages =
     add_stage<fair_semaphore, fair_baseline>("fair_semaphore") &&
     add_stage<guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
     add_stage<atomic_semaphore, atomic_baseline>("atomic_semaphore") &&
-    add_stage<renewed_px_lock, set_nx_lock>("renewing_guard");
+    add_stage<px_lock, set_nx_lock, renewing_guard>("renewing_guard");
 
 // A connection opens another context only when all are busy, so one warm-up cycle per thread could leave some to be
 // opened during the measurement. These threads keep sending until the slowest has completed several round trips.

@@ -20,6 +20,7 @@ from results import BASELINE, load, undisturbed
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
 OURS = "tranca_px_lock"  # The library that every workload with a lock runs.
+RENEWED = "tranca_px_lock_renewed"
 TAKE_OVER_THE_LOCK = "for _, key in ipairs(redis.call('KEYS', 'lock:*:0')) do return redis.call('SET', key, 'another') end"
 
 
@@ -88,18 +89,31 @@ class WholeSuite(unittest.TestCase):
         self.assertEqual((baseline["socket_reads"], baseline["commands"], baseline["connections"]), (2, 4, 1))
         self.assertEqual(self.results["separate_locks_512"][BASELINE]["connections"], 512)
 
+    def test_threads_with_separate_locks_share_one_connection(self):
+        for workload in "separate_locks_64", "separate_locks_512", "rtt_1ms_separate_locks_512":
+            for library in OURS, RENEWED:
+                self.assertLessEqual(self.results[workload][library]["connections"], 16)
+
+    def test_report_shows_renewal_everywhere_and_fifo_lock_under_contention(self):
+        report = summarize(self.addCleanup, json.loads(self.path.read_text()))
+        for title in "Read-modify-write", "Uncontended locks":
+            self.assertRegex(report, title + r".*\nWorkload +px_lock +renewed px_lock +raw hiredis\n")
+        for title in "A contended lock", "Time of one operation", "Fairness", "Time from a release":
+            self.assertRegex(report, title + r".*\nWorkload +px_lock +renewed px_lock +fifo_lock +raw hiredis\n")
+        self.assertRegex(report, r"512 threads, separate locks, 1 ms RTT[ *]+[\d,]+ +[\d,]+ +[\d,]+\n")
+
     def test_relay_adds_a_millisecond_to_each_round_trip(self):
         for library in BASELINE, OURS:
             self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
     def test_read_modify_write_takes_the_fewest_round_trips(self):
-        for library, round_trips in (BASELINE, 2), (OURS, 2):
+        for library, round_trips in (BASELINE, 2), (OURS, 2), (RENEWED, 2):
             self.assertEqual(round(self.results["read_modify_write_1"][library]["socket_reads"]), round_trips)
 
     def test_threads_of_a_hot_lock_share_their_connection_and_report_their_waits(self):
         self.assertLessEqual(self.results["hot_lock_1x256"]["tranca_px_lock"]["connections"], 16)
         report = summarize(self.addCleanup, json.loads(self.path.read_text()))
-        for row in "1 x 256, px_lock", "4 x 16, px_lock", "64 x 1, px_lock, polling every 5 ms":
+        for row in "1 x 256, px_lock", "4 x 16, renewed px_lock", "64 x 1, px_lock, polling every 5 ms":
             self.assertRegex(report, row + r"[ *]+\d+ +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
 
     def test_report_shows_the_locks_with_a_queue(self):
