@@ -43,7 +43,8 @@ class read_lock;
 /// the adapters in the same order. One std::scoped_lock over several contended adapters can nearly livelock.
 ///
 /// While threads wait for their turn, the adapter leaves the lock free for a tenth of each hold, and at most 10 ms, so
-/// that other processes get it too. A single thread that locks it in a loop must pause by itself.
+/// that other processes get it too. Holds of up to a millisecond leave no such gap, and try_lock() ignores it. A single
+/// thread that locks the adapter in a loop must pause by itself.
 ///
 /// An event handler must not wait for the adapter that it is told about, whose thread may still have its turn.
 ///

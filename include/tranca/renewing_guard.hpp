@@ -49,9 +49,9 @@ struct renewal_options {
 /// held.commit({{"SET", "report:state", "done"}});
 /// @endcode
 ///
-/// The thread extends the lease after a third of it, and retries until the lease ends. While it
-/// renews, it blocks all signals except those of a crash. The guard turns false before Redis lets the lock expire, even
-/// if a renewal hangs, and then stays false.
+/// The thread extends the lease after a third of it, and retries until the lease ends. While it renews, it blocks all
+/// signals except those of a crash. The guard turns false before Redis lets the lock expire, even if a renewal hangs,
+/// and then stays false.
 ///
 /// The members are those of guard. Any thread may call `operator bool` and safe_until() at any time, and they report a
 /// false guard while another thread is in commit(). The others are for one thread at a time, and those that contact

@@ -300,7 +300,7 @@ TEST_F(CommandFunction, HasToDeclareWhatRenewingAndReadingNeed) {
 TEST(Adapter, IsRejectedIfItWasCompiledWithAnotherVersionOfHiredis) {
     struct mismatched_session : session {
         mismatched_session() : session(HIREDIS_MAJOR == 0 ? 1 : 0) {}
-        std::vector<reply> pipeline(const std::vector<detail::command_words>&, const undo_command&) override {
+        std::vector<reply> pipeline(const std::vector<detail::command_words>&, const send_options&) override {
             return {};
         }
         bool is_thread_safe() const noexcept override { return true; }

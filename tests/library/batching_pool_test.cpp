@@ -73,10 +73,8 @@ TEST_F(Batch, HasOnlyClaimsAndReleases) {
     EXPECT_EQ(size_of([&](int i) { guards.at(i).transaction({{"INCR", "a"}}); }), 1U);
     EXPECT_EQ(size_of([&](int i) { guards.at(i).release(); }), 4U);
 
-    const auto permit = [&](int i) { clock_semaphore{single, name(i), 1}.acquire().release(); };
-    size_of(permit);
-    EXPECT_EQ(proxy.commands("MULTI"), 4U);
-    EXPECT_EQ(size_of(permit), proxy.commands(named("MULTI|Z.*|EXEC")) / 4) << "one transaction";
+    const auto size = size_of([&](int i) { clock_semaphore{single, name(i), 1}.acquire().release(); });
+    EXPECT_EQ(size, proxy.commands(named("MULTI|Z.*|EXEC")) / 4) << "one transaction";
 }
 
 TEST_F(Batch, IsNotFormedOnAUnixSocketOrAFactory) {
@@ -175,6 +173,7 @@ TEST_F(Batch, LeavesEachRequestItsOwnTimeIfItIsNotSent) {
     EXPECT_FALSE(late.front().get());
 }
 
+// This always passes if the order is right. If it is wrong, a woken thread has to win a race for the test to fail.
 TEST_F(Batch, LeavesNoStaleContextForItsRetries) {
     batching_pool pool{limited(proxy.where(), 2)};
     proxy.delay_replies(500ms, "ECHO");

@@ -46,11 +46,13 @@ TEST_F(SpareThread, ServesShortHoldsWithoutWakingUp) {
     hold(redis).release();
     const auto threads = new_threads();
     ASSERT_EQ(threads.size(), 1U);
-    const auto before = times_put_to_sleep(*threads.begin());
-    for (int i = 0; i < 500; ++i)
-        hold(redis).release();
-    EXPECT_EQ(new_threads(), threads);
-    EXPECT_LT(times_put_to_sleep(*threads.begin()) - before, 100);
+    for (const auto ttl : {3'600'000ms, 2'000ms}) {
+        const auto before = times_put_to_sleep(*threads.begin());
+        for (int i = 0; i < 500; ++i)
+            hold(redis, ttl).release();
+        EXPECT_EQ(new_threads(), threads);
+        EXPECT_LT(times_put_to_sleep(*threads.begin()) - before, 100);
+    }
 }
 
 TEST_F(SpareThread, WakesUpForAGuardWithAShorterTtl) {
@@ -72,6 +74,8 @@ TEST_F(SpareThread, IsNotLeftByAGuardThatHasBeenRenewed) {
     std::this_thread::sleep_for(1s);
     held.release();
     EXPECT_TRUE(comes_to_have_new_threads(0));
+    held = hold(redis, 600ms);
+    EXPECT_TRUE(throughout(1s, [&] { return static_cast<bool>(held); }));
 }
 
 TEST_F(SpareThread, ReportsALossAtOnceThatACallHasFound) {
@@ -103,10 +107,13 @@ TEST_F(SpareThread, IsOneOfAtMostAHundred) {
 }
 
 TEST_F(SpareThread, EndsWithAStaticLockable) {
+    const connection leaked{server.url()};
     static std::optional<lockable> in_static_storage;
-    auto& adapter = in_static_storage.emplace(px_lock{connection{server.url()}, "thing"});
+    auto& adapter = in_static_storage.emplace(px_lock{leaked, "thing"});
     adapter.lock();
     in_static_storage.reset();
+    EXPECT_TRUE(comes_to_have_new_threads(0));
+    hold(leaked).release();  // As a later static destructor might.
     EXPECT_TRUE(comes_to_have_new_threads(0));
 }
 

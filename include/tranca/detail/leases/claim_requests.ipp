@@ -15,7 +15,7 @@ TRANCA_INLINE claim_requests::claim_requests(const server_store& store, const st
       ticket_(place),
       undo_([this] { return command_list{store_.release_command(owner_)}; }) {}
 
-// The other commands are steps of the book's first two locks, whose key has no TTL yet if a batch fails.
+// Only a claim that is a single SET or EVAL may be batched. After SETNX, a failed batch would leave keys without a TTL.
 TRANCA_INLINE reply claim_requests::command(const command_words& words) {
     const bool may_be_batched = is_one_of(words.front(), {"SET", "EVAL"});
     return answered(store_.redis.command(words, {undo_, may_be_batched}));

@@ -34,8 +34,9 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
 
 TRANCA_INLINE void guard_renewer::reserve_threads() try {
     const os::signal_mask signals_of_creator;  // The application's code may want to raise a signal.
+    const auto priority = os::priority_of_this_thread();
     const auto first_renewal = clock::now() + time_until_renewal();
-    thread_ = store_->renewal_threads().reserve(first_renewal, [this, signals_of_creator] {
+    thread_ = store_->renewal_threads().reserve(first_renewal, priority, [this, signals_of_creator] {
         renew_while_valid();
         wake_watcher();
         if (phase_ == phase::given_up || !events_.is_active()) return;
@@ -43,7 +44,7 @@ TRANCA_INLINE void guard_renewer::reserve_threads() try {
         report_loss();
     });
     if (!on_lost_) return;
-    watcher_ = store_->renewal_threads().reserve(first_renewal, [this, signals_of_creator] {
+    watcher_ = store_->renewal_threads().reserve(first_renewal, priority, [this, signals_of_creator] {
         const bool is_lost = wait_for_loss();
         if (!is_lost) return;
         signals_of_creator.apply_to_this_thread();

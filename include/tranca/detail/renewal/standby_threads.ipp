@@ -3,8 +3,9 @@
 #include <tranca/detail/renewal/standby_threads.hpp>
 
 #include <algorithm>
+#include <atomic>
+#include <cstdlib>
 #include <iterator>
-#include <new>
 
 #include <tranca/detail/system/threads.hpp>
 
@@ -12,8 +13,19 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-TRANCA_INLINE standby_threads::reservation standby_threads::reserve(clock::time_point due, std::function<void()> work) {
-    const auto priority = os::priority_of_this_thread();
+// A spare thread that has ended by itself is joined by the next one, by the end of a connection, or at exit. If it were
+// detached, dlclose() could unload its last instructions. If only its own connection joined it, ThreadSanitizer would
+// report a leak in every program that never destroys its connection.
+inline std::atomic<standby_thread*> last_ended_spare{nullptr};
+
+inline void join_and_delete(standby_thread* ended) noexcept {
+    if (ended == nullptr || ended->process != os::cached_process_id()) return;
+    ended->thread.join();
+    delete ended;
+}
+
+TRANCA_INLINE standby_threads::reservation standby_threads::reserve(clock::time_point due, std::pair<int, int> priority,
+                                                                    std::function<void()> work) {
     std::unique_lock lock{mutex_};
     const auto spare =
         std::find_if(spares_.rbegin(), spares_.rend(), [&](auto& each) { return each->priority == priority; });
@@ -24,8 +36,11 @@ TRANCA_INLINE standby_threads::reservation standby_threads::reserve(clock::time_
         set_due(*reserved, due);
         return reserved;
     }
+    spares_.reserve(max_spares_);  // So that call_off() cannot fail.
     lock.unlock();
 
+    static const int at_exit [[maybe_unused]] =
+        std::atexit([] { join_and_delete(last_ended_spare.exchange(nullptr)); });
     auto reserved = std::make_unique<standby_thread>();
     reserved->work = std::move(work);
     reserved->due = due;
@@ -40,20 +55,16 @@ TRANCA_INLINE void standby_threads::start_now(standby_thread& reserved) noexcept
 }
 
 TRANCA_INLINE void standby_threads::call_off(reservation reserved) noexcept {
-    constexpr std::size_t max_spares = os::may_keep_idle_threads ? 100 : 0;
     constexpr std::chrono::seconds longest_idle_time{1};
-    try {
-        const std::lock_guard lock{mutex_};
-        if (!reserved->has_started && spares_.size() < max_spares) {
-            auto& spare = *spares_.emplace_back(std::move(reserved));
-            spare.work = nullptr;
-            set_due(spare, (std::min)(spare.due, clock::now() + longest_idle_time));
-            return;
-        }
-    } catch (const std::bad_alloc&) {
-        // The thread ends instead.
+    std::unique_lock lock{mutex_};
+    if (reserved->has_started || spares_.size() >= max_spares_ || !os::may_keep_idle_threads) {
+        lock.unlock();
+        return finish(std::move(reserved));
     }
-    finish(std::move(reserved));
+    reserved->work = nullptr;
+    // If the thread slept beyond a renewal that is due sooner, the next guard with the same TTL would have to wake it.
+    set_due(*reserved, (std::min)(reserved->due, clock::now() + longest_idle_time));
+    spares_.push_back(std::move(reserved));
 }
 
 TRANCA_INLINE void standby_threads::finish(reservation reserved) noexcept {
@@ -65,10 +76,12 @@ TRANCA_INLINE void standby_threads::finish(reservation reserved) noexcept {
 
 TRANCA_INLINE void standby_threads::end_spares() noexcept {
     std::unique_lock lock{mutex_};
+    max_spares_ = 0;
     auto ending = std::exchange(spares_, {});
     lock.unlock();
     for (auto& each : ending)
         finish(std::move(each));
+    join_and_delete(last_ended_spare.exchange(nullptr));
 }
 
 TRANCA_INLINE void standby_threads::run(standby_thread& self) {
@@ -78,12 +91,12 @@ TRANCA_INLINE void standby_threads::run(standby_thread& self) {
         self.changed.wait_until(lock, self.wakes_at);
     }
 
-    // A spare thread removes itself, because nobody would join it if the connection is never destroyed.
     const auto spare = std::find_if(spares_.begin(), spares_.end(), [&](auto& each) { return each.get() == &self; });
     if (spare != spares_.end()) {
-        self.thread.detach();
+        auto* const previous = last_ended_spare.exchange(spare->release());
         spares_.erase(spare);
-        return;
+        lock.unlock();
+        return join_and_delete(previous);
     }
 
     self.has_started = true;
