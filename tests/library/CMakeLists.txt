@@ -37,7 +37,11 @@ if(NOT TRANCA_SANITIZE STREQUAL "thread" AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT
   target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})
 endif()
 
-foreach(program static_lockable exit_on_worker)
+set(exit_programs static_lockable exit_on_worker)
+if(NOT TRANCA_SANITIZE STREQUAL "thread" AND NOT CMAKE_CROSSCOMPILING) # Their own threads would keep it alive.
+  list(APPEND exit_programs exit_on_spare_thread)
+endif()
+foreach(program IN LISTS exit_programs)
   add_executable(${program} ${program}.cpp)
   target_link_libraries(${program} PRIVATE tranca::tranca)
   tranca_warnings(${program})

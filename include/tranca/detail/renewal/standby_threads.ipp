@@ -4,22 +4,29 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstdlib>
 #include <iterator>
 
 #include <tranca/detail/system/threads.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-// A spare thread that has ended by itself is joined by the next one, by the end of a connection, or at exit. If it were
-// detached, dlclose() could unload its last instructions. If only its own connection joined it, ThreadSanitizer would
-// report a leak in every program that never destroys its connection.
+// A spare thread that has ended by itself is joined by the next one, by the end of any connection, or at exit. If it
+// were detached, dlclose() could unload its last instructions. If only its own connection joined it, ThreadSanitizer
+// would report a leak in every program that never destroys its connection.
 inline std::atomic<standby_thread*> last_ended_spare{nullptr};
 
 inline void join_and_delete(standby_thread* ended) noexcept {
-    if (ended == nullptr || ended->process != os::cached_process_id()) return;
+    if (ended == nullptr) return;
+    const bool is_inherited = ended->process != os::cached_process_id();
+    const bool is_caller = ended->thread.get_id() == std::this_thread::get_id();  // The last thread calls exit().
+    if (is_inherited || is_caller) {
+        static std::atomic<standby_thread*> leaked{nullptr};  // Keeps leak detectors quiet.
+        leaked = ended;
+        return;
+    }
     ended->thread.join();
     delete ended;
 }
@@ -39,8 +46,7 @@ TRANCA_INLINE standby_threads::reservation standby_threads::reserve(clock::time_
     spares_.reserve(max_spares_);  // So that call_off() cannot fail.
     lock.unlock();
 
-    static const int at_exit [[maybe_unused]] =
-        std::atexit([] { join_and_delete(last_ended_spare.exchange(nullptr)); });
+    static const scope_exit at_exit{[] { join_and_delete(last_ended_spare.exchange(nullptr)); }};
     auto reserved = std::make_unique<standby_thread>();
     reserved->work = std::move(work);
     reserved->due = due;
