@@ -31,6 +31,7 @@ struct send_options {
     bool may_be_batched = false;  ///< Whether it may share a pipeline with other threads. See batching_pool.hpp.
 };
 
+/// Returns the options of a release, which needs no undo because running it late does no harm.
 inline send_options as_release() { return {/*undo=*/{}, /*may_be_batched=*/true}; }
 
 /// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
