@@ -5,6 +5,7 @@
 #error "Define TRANCA_COMPILED_LIB in the whole program, or leave this file out to use tranca as a header-only library."
 #endif
 
+#include <tranca/detail/fifo/ticket.ipp>
 #include <tranca/detail/impl/acquirable.ipp>
 #include <tranca/detail/impl/arguments.ipp>
 #include <tranca/detail/impl/connection.ipp>
@@ -14,17 +15,16 @@
 #include <tranca/detail/impl/reply.ipp>
 #include <tranca/detail/leases/claim_and_read.ipp>
 #include <tranca/detail/leases/claim_requests.ipp>
-#include <tranca/detail/leases/guard_renewer.ipp>
 #include <tranca/detail/leases/holder_store.ipp>
-#include <tranca/detail/leases/lockable_state.ipp>
 #include <tranca/detail/leases/reporters.ipp>
 #include <tranca/detail/leases/server_primitive.ipp>
 #include <tranca/detail/leases/server_store.ipp>
-#include <tranca/detail/leases/ticket.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
 #include <tranca/detail/recovery/unconfirmed_releases.ipp>
+#include <tranca/detail/renewal/guard_renewer.ipp>
+#include <tranca/detail/renewal/lockable_state.ipp>
 #include <tranca/detail/renewal/standby_threads.ipp>
 #include <tranca/detail/session/session.ipp>
 #include <tranca/detail/system/exit_detection.ipp>

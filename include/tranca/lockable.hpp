@@ -10,7 +10,7 @@
 #include <utility>
 
 #include <tranca/acquirable.hpp>
-#include <tranca/detail/leases/lockable_state.hpp>
+#include <tranca/detail/renewal/lockable_state.hpp>
 #include <tranca/detail/system/exit_detection.hpp>
 #include <tranca/renewing_guard.hpp>
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include <tranca/detail/leases/guard_renewer.hpp>
+#include <tranca/detail/renewal/guard_renewer.hpp>
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/guard.hpp>
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include <tranca/detail/leases/fifo_stores.hpp>
+#include <tranca/detail/fifo/fifo_stores.hpp>
 #include <tranca/detail/leases/server_primitive.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 

@@ -12,9 +12,9 @@
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/lock_wait.hpp>
-#include <tranca/detail/leases/majority_store.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/helper_key.hpp>
+#include <tranca/detail/quorum/majority_store.hpp>
 #include <tranca/quorum.hpp>
 
 namespace tranca {

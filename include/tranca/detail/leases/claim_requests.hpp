@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <tranca/detail/fifo/ticket.hpp>
 #include <tranca/detail/leases/server_store.hpp>
-#include <tranca/detail/leases/ticket.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -2,7 +2,7 @@
 
 #include <tranca/detail/leases/claim_requests.hpp>
 
-#include <tranca/detail/protocol/queue_scripts.hpp>
+#include <tranca/detail/fifo/fifo_scripts.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include <tranca/detail/fifo/ticket.hpp>
 #include <tranca/detail/leases/holder_store.hpp>
-#include <tranca/detail/leases/ticket.hpp>
 #include <tranca/detail/waiting/local_queues.hpp>
 
 namespace tranca {

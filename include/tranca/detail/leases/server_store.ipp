@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include <tranca/detail/leases/ticket.hpp>
-#include <tranca/detail/protocol/queue_scripts.hpp>
+#include <tranca/detail/fifo/fifo_scripts.hpp>
+#include <tranca/detail/fifo/ticket.hpp>
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 

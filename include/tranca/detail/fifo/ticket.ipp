@@ -1,9 +1,9 @@
 #pragma once
 
-#include <tranca/detail/leases/ticket.hpp>
+#include <tranca/detail/fifo/ticket.hpp>
 
+#include <tranca/detail/fifo/fifo_scripts.hpp>
 #include <tranca/detail/leases/random_token.hpp>
-#include <tranca/detail/protocol/queue_scripts.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

@@ -12,7 +12,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The queue of a fifo_lock on the server, which protocol/queue_scripts.hpp describes.
+/// The queue of a fifo_lock on the server, which fifo/fifo_scripts.hpp describes.
 struct ticket_queue {
     enum class role : char { reader = 'r', writer = 'w' };
 
@@ -68,5 +68,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/ticket.ipp>
+#include <tranca/detail/fifo/ticket.ipp>
 #endif

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <tranca/detail/leases/lockable_state.hpp>
+#include <tranca/detail/renewal/lockable_state.hpp>
 
 #include <algorithm>
 #include <atomic>

@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
+#include <tranca/detail/fifo/fifo_scripts.hpp>
+#include <tranca/detail/fifo/ticket.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
-#include <tranca/detail/leases/ticket.hpp>
-#include <tranca/detail/protocol/queue_scripts.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

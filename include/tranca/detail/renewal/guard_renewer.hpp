@@ -198,5 +198,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/guard_renewer.ipp>
+#include <tranca/detail/renewal/guard_renewer.ipp>
 #endif

@@ -58,5 +58,5 @@ private:
 }  // namespace tranca
 
 #ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/lockable_state.ipp>
+#include <tranca/detail/renewal/lockable_state.ipp>
 #endif

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <tranca/detail/leases/guard_renewer.hpp>
+#include <tranca/detail/renewal/guard_renewer.hpp>
 
 #include <string>
 #include <system_error>
