@@ -19,13 +19,15 @@ namespace detail {
 enum class remedy {
     retry,      ///< The server is in a temporary state.
     reconnect,  ///< The connection or its server is gone.
-    redirect,   ///< Another Cluster node has the key.
-    give_up,    ///< A retry cannot help.
+    /// Another Cluster node has the key. kind_of() counts errc::moved and errc::ask as temporary, but a real redirect
+    /// is not thrown with these codes: either the session follows it, or hiredis::to_error() makes it errc::server.
+    redirect,
+    give_up,  ///< A retry cannot help.
 };
 
 struct error_traits {
     errc code;
-    std::string_view first_word;  ///< The prefix of the server's error reply, if this error has its own.
+    std::string_view first_word;  ///< The prefix of the server's error reply, or empty if no prefix identifies it.
     const char* text;
     remedy recovery = remedy::give_up;
 };
