@@ -1,7 +1,8 @@
 #pragma once
 
-// Lets hundreds of threads share a few contexts. A claim or release that would have to wait for a context joins a
-// *batch*. The first thread of the batch waits as usual, and then sends all its requests as one pipeline.
+// Lets hundreds of threads share a few contexts. A claim (one attempt to take a lock) or a release that would have to
+// wait for a context joins a *batch*. The first thread of the batch, its *leader*, waits for a context as usual, and
+// then sends all requests of the batch as one pipeline.
 //
 // The requests of a batch share any failure of their socket. That is why renewals, commits and the application's
 // commands never join one: a single silent socket would lose many leases, or leave many writes in doubt.
@@ -26,10 +27,11 @@ public:
     struct not_sent {};
     using outcome = std::variant<not_sent, std::vector<reply>, error>;
 
-    /// Appends a request and the commands that take it back, unless the batch is too full for them.
+    /// Appends a request and its undo commands, which reverse it after a timeout (see undo_command). Returns false if
+    /// the batch is too full for them.
     [[nodiscard]] bool try_add(const command_words& command, const command_list& undo) {
-        // After a stall, Redis runs only the first 16 KB from a client that has left, which must include the undo
-        // commands.
+        // If a client disconnects while Redis is stalled, Redis later runs only the first 16 KB that the client has
+        // sent. The requests and their undo commands must fit into that size together.
         constexpr std::size_t max_bytes = 16'000;
         auto bytes = bytes_ + encoded_size(command);
         for (const auto& each : undo)
@@ -41,7 +43,8 @@ public:
         return true;
     }
 
-    /// Only the first call counts. Only the first thread of the batch may call this and is_finished().
+    /// Hands the outcome to the waiting threads. Calls after the first are ignored. Only the leader may call finish()
+    /// and is_finished().
     void finish(outcome result) {
         if (!is_finished_) promise_.set_value(std::move(result));
         is_finished_ = true;
@@ -52,7 +55,8 @@ public:
     /// Waits for finish(), and returns its argument.
     [[nodiscard]] const outcome& wait() const { return outcome_.get(); }
 
-    std::vector<command_words> commands;  ///< These refer to the memory of their threads, which wait for finish().
+    /// Views into the memory of the requesting threads, which stay valid because those threads wait for finish().
+    std::vector<command_words> commands;
     command_list undo_commands;
 
 private:
@@ -70,7 +74,8 @@ private:
     const std::shared_future<outcome> outcome_ = promise_.get_future();
 };
 
-/// An owned_pool with batches. It must use TCP, because a Unix socket loses the undo commands after a stall.
+/// An owned_pool that batches requests. It must use TCP, because on a Unix socket the undo commands are lost after the
+/// server has stalled.
 class batching_pool final : public owned_pool {
 public:
     explicit batching_pool(const connection_options& options) : owned_pool(options) {}
@@ -86,7 +91,8 @@ public:
             if (const auto* const replies = std::get_if<std::vector<reply>>(&result)) return {(*replies)[position]};
             if (const auto* const failure = std::get_if<error>(&result)) throw error{*failure};
         }
-        return run(commands, options.undo, start);  // Also if the batch was not sent, with the time that is left.
+        // A request whose batch was not sent also ends up here, and waits for a context for the rest of its timeout.
+        return run(commands, options.undo, start);
     }
 
 private:
@@ -94,7 +100,7 @@ private:
 
     struct gathering {
         std::mutex mutex;
-        batch_ptr batch;  // The one that requests can still join, or null.
+        batch_ptr batch;  // The batch that requests can still join, or null.
     };
 
     // Returns the request's batch, and its position there.
@@ -114,8 +120,9 @@ private:
         if (open.batch == batch) open.batch.reset();
     }
 
-    // Sends the batch, and returns the reply to its first request. If this thread has to open a context, which can take
-    // any time, it lets the other threads go and sends only its own request.
+    // Sends the batch as its leader, and returns the reply to the leader's own request. Opening a context can take
+    // arbitrarily long, so a leader that has to open one first finishes the batch as `not_sent`. Each thread then sends
+    // its own request.
     reply lead(const batch_ptr& batch, const undo_command& own_undo, clock::time_point start) {
         request_batch::outcome result = request_batch::not_sent{};
         const auto finish = [&] {
@@ -125,22 +132,23 @@ private:
         const auto send = [&](hiredis::owned_context& context) {
             if (batch->is_finished()) return context.run({batch->commands.front()}, own_undo, {}).front();
             close(batch);
-            result = error{errc::no_resources, "sending a pipeline", effect::in_doubt};  // In case of std::bad_alloc.
+            // The other threads get this outcome if the lines below throw std::bad_alloc.
+            result = error{errc::no_resources, "sending a pipeline", effect::in_doubt};
             auto replies = context.run(batch->commands, [&] { return batch->undo_commands; }, {});
             auto first = replies.front();
             result = std::move(replies);
             return first;
         };
 
-        // The other threads wake only when the context is back in the pool. Otherwise, their retries after a failure
-        // would get contexts that are just as stale.
+        // Wake the other threads only after the context has been given back, which is when the pool notices a failure
+        // and closes its idle contexts. Otherwise, the threads could retry on those stale contexts.
         const scope_exit finish_at_last{finish};
         try {
             return with_context(start, send, /*before_opening=*/finish);
         } catch (const error& failure) {
             if (std::holds_alternative<request_batch::not_sent>(result)) throw;
-            // Behind a proxy, even a rejection of the connection may come from one shard, while the others have
-            // written.
+            // Once the batch has been sent, every failure is in doubt. Behind a proxy, even a reply that rejects the
+            // connection may come from a single shard, while the other shards have run their commands.
             result = with_effect(failure, effect::in_doubt);
             throw error{std::get<error>(result)};
         }

@@ -31,7 +31,8 @@ namespace detail {
     return !commands.empty() && commands.front().front() == "MULTI";
 }
 
-/// Returns the hash slot of the first key, or 0 if there is none. A transaction must not have any other.
+/// Returns the hash slot of the first key, or 0 if no command has a key. Throws a CROSSSLOT error if the commands form
+/// a transaction and their first keys are in different slots.
 [[nodiscard]] inline int first_slot(const std::vector<command_words>& commands) {
     std::optional<int> first;
     for (const auto& each : commands) {
@@ -50,11 +51,12 @@ struct redirect {
     bool needs_asking;
 };
 
-/// Parses a reply such as "MOVED 3999 127.0.0.1:6381", if that has kept a command or a whole transaction from running.
+/// Finds a redirect such as "MOVED 3999 127.0.0.1:6381" in the replies to one command or one transaction. Returns
+/// nothing if there is no redirect, or if part of the request may have run and so must not be sent again.
 [[nodiscard]] inline std::optional<redirect> redirect_in(const std::vector<reply>& replies) {
     if (!replies.back().is_error()) return std::nullopt;  // The command, or EXEC, has run.
     const bool has_multi_failed = replies.size() > 1 && replies.front().is_error();
-    if (has_multi_failed) return std::nullopt;  // The commands after it may have run one by one.
+    if (has_multi_failed) return std::nullopt;  // Without MULTI, the commands may have run one by one.
     const auto is_error = [](const reply& each) { return each.is_error(); };
     const auto text = std::find_if(replies.begin(), replies.end(), is_error)->text();
     const bool is_ask = starts_with(text, "ASK ");
@@ -68,24 +70,26 @@ struct redirect {
 }
 
 struct slot_map {
-    /// A slot without an owner goes to a neighbor, which reports that.
+    /// Returns the master of a slot. For a slot without an owner, returns the master of the next range, whose error
+    /// reply then reports the problem.
     [[nodiscard]] const node_ptr& owner_of(int slot) const {
         const auto range = owners.lower_bound(slot);
         return (range != owners.end() ? range : owners.begin())->second;
     }
 
     std::vector<node_ptr> members;            ///< Includes the replicas, which may know of a failover.
-    std::map<std::int64_t, node_ptr> owners;  ///< By the last slot of each range.
+    std::map<std::int64_t, node_ptr> owners;  ///< The masters, keyed by the last slot of each range.
 };
 
-/// The session of a `redis-cluster://` URL. It sends a request to the owner of its first key, and follows redirects.
-/// They do not change the slot map, but MOVED causes the map to be read again soon.
+/// The session of a `redis-cluster://` URL. It sends a request to the owner of its first key, and follows redirects. A
+/// redirect does not change the slot map directly, but MOVED causes the map to be read again soon.
 class cluster_session final : public discovering_session<const slot_map> {
 public:
     explicit cluster_session(const connection_options& settings) : discovering_session(settings, milliseconds{1'000}) {
         for (const auto& each : settings.cluster)
             seeds_.push_back(std::make_shared<node>(settings, each));
-        unsigned char random = 0;  // Otherwise, all clients would ask the same seed.
+        // Start with a random seed (a node listed in the options), so that clients do not all query the same node.
+        unsigned char random = 0;
         static_cast<void>(os::fill_random(&random, 1));
         std::swap(seeds_.front(), seeds_[random % seeds_.size()]);
     }
@@ -107,7 +111,8 @@ private:
         if (is_transaction(commands) || commands.size() == 1)
             return follow(map, owner, commands, std::move(replies), options);
 
-        // The redirected commands of a pipeline go one by one, because the others have run.
+        // The commands that were not redirected have already run, so the pipeline cannot be sent again as a whole. Each
+        // redirected command is sent separately instead.
         try {
             for (std::size_t i = 0; i < replies.size(); ++i)
                 if (replies[i].is_error())
@@ -118,7 +123,7 @@ private:
         return replies;
     }
 
-    // Sends one command or a transaction on, for as long as its replies are a redirect.
+    // While `replies` contain a redirect, resends the command or transaction to the node that the redirect names.
     std::vector<reply> follow(const slot_map& map, node_ptr sender, const std::vector<command_words>& commands,
                               std::vector<reply> replies, const send_options& options) {
         constexpr int max_redirects = 5;
@@ -137,7 +142,8 @@ private:
         }
     }
 
-    // The seeds come first, because only they define which Cluster is ours.
+    // The seeds are queried before the discovered members, because only the seeds define which Cluster is ours: the
+    // address of a former member may now belong to another Cluster.
     void update(route_ptr& map) override {
         const auto ask = [&](node& sender) {
             read_map(sender, map);
@@ -151,8 +157,8 @@ private:
         }
     }
 
-    // A node that reports the Cluster as down may have missed a failover. This then throws so that the next node is
-    // asked, and takes the node's map only if there is no other.
+    // Reads the slot map from `sender`. A node that reports the Cluster as down may have missed a failover, so its map
+    // is used only if no map is known yet, and the function throws so that the caller queries the next node.
     void read_map(node& sender, route_ptr& map) const {
         const auto replies = sender.discovery.pipeline({{"CLUSTER", "SLOTS"}, {"CLUSTER", "INFO"}}, {});
         const bool may_be_cut_off = replies[1].text().find("cluster_state:fail") != std::string::npos;
@@ -161,7 +167,8 @@ private:
         if (may_be_cut_off) throw error(errc::cluster_down, printable(sender.address.host));
     }
 
-    // Each range has its first slot, its last one, its master, and then its replicas. Known nodes keep their pools.
+    // Parses the reply to CLUSTER SLOTS, in which each range is [first slot, last slot, master, replicas...]. Nodes in
+    // `known` are reused, so that they keep their open connections.
     route_ptr parse_map(const reply& ranges, const node& sender, std::vector<node_ptr> known) const {
         constexpr std::size_t last_slot = 1, master = 2;
         if (ranges.is_error()) throw error_from_reply(ranges.text());
@@ -181,7 +188,9 @@ private:
         return std::make_shared<const slot_map>(std::move(map));
     }
 
-    // A sender that does not know the host means its own. Port 0 says that it has found a stranger at that address.
+    // Returns the node for an address that `sender` has reported, reusing a node in `known` if possible. An empty host
+    // or "?" stands for the sender's own host. Returns null for port 0, which the sender reports once it has found a
+    // different node at a member's address.
     node_ptr node_at(server_address address, const node& sender, const std::vector<node_ptr>& known) const {
         if (address.port == 0) return nullptr;
         if (address.host.empty() || address.host == "?") address.host = sender.address.host;

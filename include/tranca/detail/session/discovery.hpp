@@ -1,9 +1,11 @@
 #pragma once
 
-// What Sentinel and Cluster have in common: a request first asks for the route, unless another one has just done so.
+// What the Sentinel and Cluster sessions have in common. Both cache a *route*, which says where requests go: the
+// current master for Sentinel, and the slot map for a Cluster. A *check* queries the servers for the current route.
+// Each request starts with a check, unless the last check is more recent than `check_every`.
 //
-// Waiting for a failure would not be enough. A former master may go on granting locks without any error, and the
-// address of a dead one may pass to a stranger.
+// Checking only after a failure would not be enough. A former master may go on granting locks without any error, and
+// the address of a dead master may be reassigned to an unrelated server.
 
 #include <algorithm>
 #include <chrono>
@@ -30,7 +32,8 @@ struct node {
 
     const server_address address;
     batching_pool requests;
-    owned_pool discovery;  ///< Has short timeouts, because requests are waiting, and another node may know as well.
+    /// The pool for checks. Its timeouts are short, because requests wait for a check and another node may answer it.
+    owned_pool discovery;
     clock::time_point rests_until = (clock::time_point::min)();
 
     // For discovering_session::look_for_successor(), on the clock of os::time_with_suspensions().
@@ -54,12 +57,12 @@ private:
 };
 using node_ptr = std::shared_ptr<node>;
 
-/// Calls `ask` for one node after another until it returns true, and throws with all their failures if none has
-/// answered.
+/// Calls `ask` for one node after another until it returns true. If no node has answered, throws an error that lists
+/// all their failures.
 ///
-/// A node that fails goes last from then on. If the caller has a route to fall back on, that node also rests for twenty
-/// times as long as it has taken, so that a hung one does not delay every check. A node that rejects us does not rest,
-/// because its reason has to reach the application.
+/// A node that fails is tried last in later calls. It also *rests* for twenty times as long as the failed call took: a
+/// caller that has a route to fall back on skips the node, so that a hung node does not delay every check. A permanent
+/// error, such as a wrong password, causes no rest, because that error has to reach the application.
 template <class Ask>
 void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
     constexpr int max_failures = 4;
@@ -94,8 +97,9 @@ void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
 template <class Route>
 class discovering_session : public session {
 public:
-    // Only a request that has certainly not run is sent again. A failure in doubt does not cause a check either,
-    // because a slow command says nothing about the route.
+    // If a request fails and has certainly not run, it is sent again, provided that its master has been replaced. A
+    // request that may have run is not sent again. Nor does it trigger a check, because a slow command says nothing
+    // about the route.
     std::vector<reply> pipeline(const std::vector<command_words>& commands, const send_options& options) final {
         const auto route = current_route();
         const auto master = master_for(route, commands);
@@ -116,7 +120,8 @@ public:
         return replies;
     }
 
-    // A redirect only ends the block, and the claim after it follows that redirect.
+    // A blocking command does not follow redirects. A redirect just ends the wait, and the caller's next attempt to
+    // take the lock is redirected in the usual way.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) final try {
         return master_for(current_route(), {words})->requests.try_blocking(words, time);
     } catch (const error&) {
@@ -143,7 +148,7 @@ protected:
 
     [[nodiscard]] const connection_options& settings() const noexcept { return settings_; }
 
-    /// Returns the route without checking it, which is null if none is known.
+    /// Returns the cached route without checking it, or null if no route is known.
     [[nodiscard]] route_ptr last_route() {
         auto& known = known_.get();
         const std::lock_guard lock{known.mutex};
@@ -163,13 +168,13 @@ private:
     struct knowledge {
         std::mutex mutex;
         route_ptr route;
-        std::optional<error> failure;  // That of the last check.
+        std::optional<error> failure;  // Why the last check failed, if it did.
         std::chrono::nanoseconds last_check{0};
         std::chrono::nanoseconds next_check{0};
     };
 
-    // Returns the route, after checking it if that is due. Other threads wait for the check and share its failure,
-    // because a burst after an idle period would otherwise take the stale route.
+    // Returns the route, after running a check if one is due. Other threads wait for the check and share its outcome,
+    // because a burst of requests after an idle period would otherwise take the stale route.
     [[nodiscard]] route_ptr current_route() {
         auto& known = known_.get();
         const std::lock_guard lock{known.mutex};
@@ -178,10 +183,11 @@ private:
         return known.route;
     }
 
-    // Returns whether `master`, which has just failed, has been replaced. However recent the last check is, it may
-    // precede the failover, so each outage of a master causes one more. That check waits for the news of the failover
-    // to reach the other servers. Failures less than an interval apart count as one outage, and the later ones do not
-    // wait.
+    // Returns whether `master`, which has just failed, has been replaced.
+    //
+    // Even a very recent check may precede the failover, so each outage of a master triggers an extra check. The extra
+    // check is delayed until `shortest_interval` into the outage, so that the other servers can learn of the failover.
+    // Failures up to about one check interval apart count as the same outage, and share that delay and that check.
     bool look_for_successor(const node_ptr& master, const std::vector<command_words>& commands) {
         auto& known = known_.get();
         const auto is_replaced = [&] { return !known.route || master_for(known.route, commands) != master; };
@@ -210,7 +216,8 @@ private:
         known.next_check = known.last_check + (known.route ? interval_ : shortest_interval);
     }
 
-    /// Brings `route` up to date, which is null if none is known and must not be null on return. Calls never overlap.
+    /// Brings `route` up to date. On entry, `route` is null if none is known, and on return it must not be null. Calls
+    /// never overlap.
     ///
     /// If this throws, requests go on using whatever `route` then contains, so that a holder keeps its lease while
     /// nobody answers. A route that is known to be wrong must therefore be reset first, which makes the requests fail.
@@ -219,7 +226,7 @@ private:
     /// Returns the server to which a request has to go first.
     virtual node_ptr master_for(const route_ptr& route, const std::vector<command_words>& commands) const = 0;
 
-    /// Sends a request to `master`, and on to wherever that redirects it.
+    /// Sends a request to `master`. cluster_session overrides this function to follow redirects.
     virtual std::vector<reply> send(const Route& /*route*/, const node_ptr& master,
                                     const std::vector<command_words>& commands, const send_options& options) {
         return master->requests.pipeline(commands, options);
@@ -227,7 +234,8 @@ private:
 
     const connection_options settings_;
     const milliseconds interval_;
-    // All clients notice a failure at the same time, so a fleet that has raised check_every needs a longer pause too.
+    // The minimum time between checks after check_soon(). All clients notice a failure at the same time, so this time
+    // grows with check_every, which a large fleet raises to limit the load on the servers.
     const milliseconds early_interval_ = (std::max)(interval_ / 10, shortest_interval);
     process_local<knowledge> known_;
 };

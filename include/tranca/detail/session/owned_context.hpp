@@ -64,14 +64,15 @@ inline void validate(const connection_options& options) {
     return printable(options.host + ':' + std::to_string(options.port));
 }
 
-/// Throws unless a reply to PING shows that the server accepts requests. An ACL may deny the command itself.
+/// Throws unless a reply to PING shows that the server accepts requests. NOPERM passes, because an ACL may deny PING
+/// and still allow the lock commands.
 inline void check_pong(const reply& pong) {
     if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
 }
 
-/// Logs in and selects the database in one round trip. If neither is necessary, `must_test` sends a PING instead. A
-/// full server accepts a connection before it rejects it, which would fail a request that another context could have
-/// served.
+/// Logs in and selects the database in one round trip. If neither is necessary and `must_test` is set, sends a PING
+/// instead. A server at its client limit accepts a connection and only then rejects it, so an untested context could
+/// fail a request that another context would have served.
 inline void handshake(redisContext& context, const connection_options& options, bool must_test) {
     const auto database = std::to_string(options.database);
     std::vector<command_words> commands;
@@ -131,14 +132,15 @@ enum class context_role {
     addition,     ///< Other contexts are open, so this one uses their address, and is tested before it gets a request.
 };
 
-/// A context that a connection has opened for itself. The context is never exposed, so one that was opened from
-/// options without TLS cannot be using it, and only those take write_path::socket.
+/// A context that a connection has opened for itself. The application never sees a context that was opened from
+/// connection_options, and so cannot start TLS on it. If those options have no TLS, write_path::socket is therefore
+/// safe. All other contexts write through hiredis.
 class owned_context {
 public:
     /// Connects and logs in as `options` describe.
     ///
-    /// @param secure What starts TLS, if the options ask for that.
-    /// @param previous The address of the previous context, or an empty one to start afresh.
+    /// @param secure Starts TLS. Called only if `options.tls` is set.
+    /// @param previous The address of the pool's previous context, or an empty address if there is no preference.
     owned_context(const connection_options& options, const tls_connector& secure, const os::numeric_address& previous,
                   context_role role)
         : timeout_(options.command_timeout),
@@ -182,7 +184,8 @@ public:
     [[nodiscard]] bool has_failed() const noexcept { return context_->err != 0; }
     [[nodiscard]] milliseconds timeout() const noexcept { return timeout_; }
 
-    /// Any input after a complete round trip counts as a close, because a proxy may end TLS and keep its socket open.
+    /// Returns whether the server may have closed this idle context. No reply is outstanding, so any input counts as a
+    /// close. Testing for end-of-file would miss a proxy that ends the TLS session but keeps its socket open.
     [[nodiscard]] bool may_be_closed() const noexcept {
         return os::wait_until_readable(context_->fd, os::poll_timeout::zero());
     }
@@ -191,7 +194,8 @@ public:
     [[nodiscard]] const os::numeric_address& address() const noexcept { return address_; }
 
 private:
-    // A port that expects TLS closes the connection at the first request, or answers it with an alert.
+    // Runs `request`, and adds a hint to its error if the port may expect TLS. Such a port closes the connection at the
+    // first plaintext request, or answers it with a TLS alert.
     template <class Request>
     std::invoke_result_t<Request> with_tls_hint(const Request& request) const {
         try {
@@ -229,8 +233,8 @@ private:
     context_ptr context_;
     milliseconds timeout_;
     write_path path_ = write_path::hiredis;
-    bool uses_tls_ = false;      // A factory may use it too, but in blocking mode.
-    bool may_need_tls_ = false;  // Until the server has answered.
+    bool uses_tls_ = false;      // False for a factory's context, which may use TLS too, but in blocking mode.
+    bool may_need_tls_ = false;  // Enables with_tls_hint() until the server has answered.
     os::numeric_address address_;
 };
 

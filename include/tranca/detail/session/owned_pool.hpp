@@ -21,11 +21,12 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The session of a connection that owns its contexts. They are opened on demand, one at a time, and the most recent
-/// one is reused.
+/// The session of a connection that owns its contexts. The pool opens contexts on demand, one at a time, and lends the
+/// most recently used idle context first.
 ///
-/// The contexts of one *generation* all have the same address. When one of them fails, the others are probably stale
-/// too, so the pool closes them and starts a new generation.
+/// A *generation* is the set of contexts opened since the last failure or change of address, which all lead to the same
+/// address. When one context fails, the others are probably stale too, so the pool starts a new generation: it closes
+/// the idle contexts at once, and those on loan when they are given back.
 class owned_pool : public session {
 public:
     explicit owned_pool(const connection_options& options)
@@ -53,8 +54,9 @@ public:
         return run(commands, options.undo, clock::now());
     }
 
-    // A quarter of the contexts may block and half may poll, which leaves the rest to the holders. If blocking keeps
-    // failing, as it does through some proxies, the pool suspends blocking for `pause_in_blocking`.
+    // Waiting threads may use a quarter of the contexts for blocking commands and half for polling, which leaves the
+    // rest to lock holders. Some proxies fail every blocking command, so after a failure that does not follow a
+    // success, the pool declines to block for `pause_in_blocking`.
     std::optional<reply> try_blocking(const command_words& words, milliseconds time) override {
         auto& pool = state_.get();
         const int blocked = ++pool.blocked;
@@ -80,15 +82,16 @@ public:
     bool is_thread_safe() const noexcept override { return true; }
 
 protected:
-    // DNS has no timeout, so one request resolves the name again while the others go on, and a slow answer postpones
-    // the next lookup. Without an answer, the address stays.
+    // Resolves the host name again every `check_every`, and starts a new generation if the current address is no longer
+    // listed. DNS resolution has no timeout, so only one request performs it while the others go on, and a slow answer
+    // postpones the next lookup. If the lookup fails, the pool keeps its address.
     void follow_host_name() {
         if (!watched_) return;
         auto& pool = state_.get();
         std::unique_lock lock{pool.mutex};
         const auto start = clock::now();
         if (start < pool.next_lookup || pool.generation_size == 0) return;
-        pool.next_lookup = start + std::chrono::minutes{10};  // Until this lookup has ended.
+        pool.next_lookup = start + std::chrono::minutes{10};  // Keeps other threads from starting a lookup.
         const auto current = pool.address;
         lock.unlock();
         const auto found = os::look_up(watched_->host, watched_->port).addresses;
@@ -105,8 +108,8 @@ protected:
                             [&](hiredis::owned_context& context) { return context.run(commands, undo, extra_time); });
     }
 
-    /// Lends a context to `work`, and returns its result. Calls `before_opening`, under the pool's mutex, if this
-    /// thread has to open one.
+    /// Lends a context to `work`, and returns the result of `work`. If this thread has to open a context, it first
+    /// calls `before_opening` under the pool's mutex.
     template <class Work>
     std::invoke_result_t<Work, hiredis::owned_context&> with_context(
         clock::time_point start, const Work& work, const std::function<void()>& before_opening = {}) try {
@@ -120,7 +123,7 @@ protected:
             return result;
         }
     } catch (const error& failure) {
-        // The caller may have many servers. A failure to connect names this one already.
+        // Add the server's address, because the caller may use many servers. Errors from connecting already have it.
         const bool lacks_address = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
         if (!lacks_address || address_.empty()) throw;
         throw with_text(failure, printable(address_) + ": " + failure.text());
@@ -182,15 +185,18 @@ private:
         state& pool;
         std::optional<hiredis::owned_context> context;
         unsigned generation = 0;
-        bool is_closed = false;  // By the server, which says nothing about the other contexts or the address.
+        // Whether the server has closed the context while it was idle. Unlike a failure, this starts no new generation,
+        // because it says nothing about the other contexts or the address.
+        bool is_closed = false;
     };
 
-    // `timeout` limits the wait for a context, until the first one has been opened and its own timeout is known.
+    // `timeout` limits the wait for a free context at first. Once a context has been opened, the timeout of that
+    // context applies instead.
     owned_pool(int max_size, milliseconds timeout) : max_size_(max_size), initial_timeout_(timeout) {
         if (max_size <= 0) throw error(errc::invalid_argument, "max_connections must be greater than 0");
     }
 
-    // Gives the request a context, and returns whether that has been used before.
+    // Gives the request a context. Returns true for a reused context, and false for a newly opened one.
     bool lend(request& use, clock::time_point start, const std::function<void()>& before_opening) const {
         auto& pool = use.pool;
         std::unique_lock lock{pool.mutex};
@@ -230,7 +236,8 @@ private:
         ++pool.in_use;
     }
 
-    // Leaves the request without a context if the server refuses another one, so that it waits for an open one.
+    // Opens a context for the request. If opening fails although the pool had other contexts, returns without a context
+    // instead of throwing, so that lend() waits for one of the others.
     void open(request& use, std::unique_lock<std::mutex>& lock) const {
         auto& pool = use.pool;
         assert(pool.idle.empty());
@@ -255,10 +262,12 @@ private:
         pool.address = use.context->address();
     }
 
-    // The pause grows with the time that the refusal took, because a proxy at its limit may leave a connection hanging.
+    // Stops opening additional contexts for a while, after an attempt has failed. A proxy at its connection limit may
+    // leave each attempt hanging, so the pause grows with the time that the attempt took.
     static void pause_growth(state& pool, clock::duration time_lost) noexcept {
         pool.refused_until = clock::now() + pause_after_refusal + 10 * time_lost;
-        pool.may_block_from = pool.refused_until + pause_in_blocking;  // A release would wait behind the block.
+        // While the pool cannot grow, a blocking command could occupy the context that a release needs.
+        pool.may_block_from = pool.refused_until + pause_in_blocking;
     }
 
     hiredis::owned_context open_unlocked(state& pool, context_role role, std::unique_lock<std::mutex>& lock) const {

@@ -26,7 +26,7 @@ namespace detail::hiredis {
 
 enum class write_path {
     hiredis,  ///< Works for any context, but SIGPIPE has to be blocked, which takes two system calls on Linux.
-    socket,   ///< Bypasses hiredis, and with it TLS. Only owned_context can know that a context does not use that.
+    socket,   ///< Bypasses hiredis, and therefore TLS. Only owned_context can be sure that a context has no TLS.
 };
 
 struct context_deleter {
@@ -34,7 +34,7 @@ struct context_deleter {
 };
 using context_ptr = std::unique_ptr<redisContext, context_deleter>;
 
-/// Returns the timeout for one poll() on the way to a deadline, which is zero if that has passed.
+/// Returns the timeout for the next poll() of a wait that ends at `deadline`, or zero if the deadline has passed.
 [[nodiscard]] inline milliseconds poll_timeout_until(clock::time_point deadline) noexcept {
     constexpr milliseconds longest_poll = std::chrono::hours{24};
     return std::clamp(std::chrono::ceil<milliseconds>(deadline - clock::now()), milliseconds::zero(), longest_poll);
@@ -80,8 +80,11 @@ inline void check(const redisContext& context, int status) {
     throw error(reason, context.errstr, effect::in_doubt);
 }
 
-/// Converts an error reply, and explains those that come from a Cluster or a sentinel. `outcome` is what the caller
-/// knows beyond the reply, for example that other commands have run.
+/// Converts an error reply to an error, and adds advice if the reply comes from a Cluster or a sentinel. `outcome` is
+/// what the caller knows beyond the reply, for example that other commands have run.
+///
+/// MOVED and ASK become the permanent errc::server. A redirect gets here only if the session has not followed it, so a
+/// retry would reach the same node again.
 [[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
     const auto failure = error_from_reply(error_reply);
     if (remedy_for(failure.reason()) == remedy::redirect)
@@ -163,7 +166,8 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
     }
 }
 
-/// Waits for the next reply. It reads once more after the deadline, in case this process was paused.
+/// Waits for the next reply. If this process was paused past the deadline, the reply may have arrived in the meantime,
+/// so the socket is read once more before a timeout is reported.
 [[nodiscard]] inline reply receive(redisContext& context, clock::time_point deadline) {
     for (bool is_overdue = false;;) {
         if (auto* const next = take_buffered_reply(context)) return reply{next};
@@ -185,8 +189,9 @@ inline void send_without_waiting(redisContext& context, const command_list& comm
     ::redisBufferWrite(&context, nullptr);
 }
 
-/// Waits for `count` replies. If they time out, `undo` follows the commands on the same socket, so that a stalled
-/// server runs it right after them. Another connection might not even get past AUTH.
+/// Waits for `count` replies. After a timeout, a stalled server may still run the request, so the commands from `undo`,
+/// which reverse the request, are written to the same socket. The server then runs them right after the request,
+/// whereas a new connection to that server might not even get past AUTH.
 [[nodiscard]] inline std::vector<reply> receive_all(redisContext& context, std::size_t count,
                                                     clock::time_point deadline, const undo_command& undo) {
     std::vector<reply> replies;

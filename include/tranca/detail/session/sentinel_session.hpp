@@ -25,7 +25,7 @@ public:
 private:
     struct answer {
         server_address master;
-        std::int64_t epoch = 0;  // Grows with each failover.
+        std::int64_t epoch = 0;  // The master's config-epoch, which grows with each failover.
     };
 
     node_ptr master_for(const node_ptr& master, const std::vector<command_words>& /*commands*/) const override {
@@ -35,8 +35,9 @@ private:
     void update(node_ptr& master) override {
         const auto [address, epoch] = ask_majority(master != nullptr);
 
-        // A single address may stand for all sentinels, as a Kubernetes Service does, and may now lead to a stale one.
-        // The epoch also falls if all sentinels have lost their state, so we believe it once our master is gone.
+        // A single address may stand for all sentinels, as a Kubernetes Service does, so a lower epoch than before may
+        // come from a sentinel that has missed a failover. But the epoch also falls if all sentinels have lost their
+        // state, so an answer with a lower epoch is believed once the known master is unreachable or demoted.
         const bool may_be_stale = sentinels_.size() == 1 && named_ && epoch < epoch_;
         const bool is_believed = !may_be_stale || !may_still_be_master(*named_);
         if (is_believed) {
@@ -45,7 +46,7 @@ private:
         }
         if (master == named_) return;
 
-        master.reset();  // The old master must not be used, even if its successor cannot be.
+        master.reset();  // Stop using the old master, even if the role check of its successor throws.
         if (is_replica(*named_))
             throw error(errc::read_only, "the sentinels name a replica, " + printable(named_->address.host));
         master = named_;
@@ -65,8 +66,8 @@ private:
         }
     }
 
-    // A sentinel may have missed a failover, so the newest answer of a majority wins. If fewer answer, they must not be
-    // behind what this session has already seen.
+    // A sentinel may have missed a failover, so this queries a majority and returns the answer with the highest epoch.
+    // If only a minority answers, that epoch must be at least the last epoch that this session has believed.
     answer ask_majority(bool has_master) {
         std::vector<answer> answers;
         const auto is_majority = [&] { return answers.size() > sentinels_.size() / 2; };
@@ -81,7 +82,8 @@ private:
         return newest;
     }
 
-    // During a failover, SENTINEL MASTER has the new epoch with the old address. If an ACL denies it, the epoch is 0.
+    // During a failover, SENTINEL MASTER reports the new epoch with the old address, so the address is taken from
+    // GET-MASTER-ADDR-BY-NAME. If an ACL denies SENTINEL MASTER, the epoch is 0.
     answer ask(node& sentinel) const {
         const auto& name = settings().master_name;
         const auto replies = sentinel.discovery.pipeline(
@@ -99,7 +101,7 @@ private:
 
     std::vector<node_ptr> sentinels_;
     node_ptr named_;  // The master in the last answer that was believed, even if it has not confirmed its role yet.
-    std::int64_t epoch_ = 0;  // That of the same answer.
+    std::int64_t epoch_ = 0;  // The epoch in the last answer that was believed.
 };
 
 }  // namespace detail

@@ -19,8 +19,9 @@ namespace detail {
 /// An idle server ends a blocking command up to this long after its timeout.
 inline constexpr milliseconds block_overrun{100};
 
-/// Throws errc::protocol for an integer that has come as a string, which reply::integer() would accept. None of the
-/// library's own commands returns one, so it is the reply to something else, and must not be taken for a grant.
+/// Throws errc::protocol if the reply is a string that contains an integer, which reply::integer() would accept. None
+/// of the library's own commands returns such a string, so the reply belongs to another command, and must not be
+/// mistaken for a granted lock.
 void reject_integer_in_string(const reply& result);
 
 using key_filter = std::function<bool(std::string_view key)>;
@@ -28,17 +29,20 @@ using key_filter = std::function<bool(std::string_view key)>;
 /// What a session may do with a request besides sending it.
 struct send_options {
     undo_command undo{};
-    bool may_be_batched = false;  ///< Whether it may share a pipeline with other threads. See batching_pool.hpp.
+    /// Whether the request may share a pipeline with the requests of other threads. See batching_pool.hpp.
+    bool may_be_batched = false;
 };
 
-/// Returns the options of a release, which needs no undo because running it late does no harm.
+/// Returns the options of a release, which needs no undo_command because running a release late does no harm.
 inline send_options as_release() { return {/*undo=*/{}, /*may_be_batched=*/true}; }
 
-/// The way from a connection to Redis, which is an owned_pool, several of them, or what an adapter holds. A session
-/// never repeats a request that may have run, and keeps no state on the server from one to the next.
+/// Carries the requests of a connection to Redis, through one owned_pool, several pools (for Sentinel and Cluster), or
+/// the application's client behind an adapter. A session never repeats a request that may have run, and keeps no state
+/// on the server between requests.
 class session {
 public:
-    /// An adapter is compiled with the application's hiredis.h, which need not be the one of the compiled library.
+    /// Throws if `hiredis_version` does not match the linked hiredis. The version is a default argument because an
+    /// adapter is compiled with the application's hiredis.h, which may differ from the header of the compiled library.
     explicit session(int hiredis_version = HIREDIS_MAJOR);
     virtual ~session() = default;
 
@@ -52,7 +56,8 @@ public:
     /// Runs a command that may block for `time`. Returns nothing if that fails, or if no context can be spared.
     virtual std::optional<reply> try_blocking(const command_words& /*words*/, milliseconds /*time*/) { return {}; }
 
-    /// Gets rid of the connections that are as old as one that has just failed, unless that happens by itself.
+    /// Discards the idle connections after a request has failed, because they are probably broken too. A session that
+    /// does so on its own, such as owned_pool, need not override this function.
     virtual void discard_stale_connections() {}
 
     /// Returns whether the server may have closed an idle connection without this session being able to tell.
@@ -61,7 +66,7 @@ public:
     /// Returns whether the request after a failed one gets another connection.
     [[nodiscard]] virtual bool can_reconnect() const noexcept { return true; }
 
-    /// Returns whether a reply may be that of a command's second execution.
+    /// Returns whether the underlying client may resend a command, so that a reply may come from a second execution.
     [[nodiscard]] virtual bool may_resend() const noexcept { return false; }
 
     /// Returns how many requests can be in flight at once. An application's pool is assumed to be as large as ours.

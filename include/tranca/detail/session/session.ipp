@@ -19,7 +19,8 @@ TRANCA_INLINE void reject_integer_in_string(const reply& result) {
 
 TRANCA_INLINE session::session(int hiredis_version) {
     require_matching_hiredis(hiredis_version);
-    // A child would hang on these static variables if it were forked while another thread initializes them.
+    // Initialize the static variables of these functions now. A child process would hang on such a variable if it were
+    // forked while another thread was initializing the variable.
     static_cast<void>(os::process_label());
     static_cast<void>(error_category());
     static_cast<void>(limited_reply_functions());
@@ -28,7 +29,7 @@ TRANCA_INLINE session::session(int hiredis_version) {
 /// Returns whether any command of a failed transaction has run, given the replies from MULTI to EXEC.
 [[nodiscard]] inline bool has_partly_run(const std::vector<reply>& replies) {
     if (!replies.front().is_error()) return !replies.back().is_error();  // Redis does not roll back.
-    for (const auto& each : replies)  // Without MULTI, the commands have run individually.
+    for (const auto& each : replies)  // MULTI has failed, so the commands have run individually.
         if (!each.is_error()) return true;
     return false;
 }
@@ -50,7 +51,8 @@ TRANCA_INLINE reply session::transaction(std::vector<command_words> commands, co
     for (std::size_t i = 0; i < results.size(); ++i) {
         if (!results[i].is_error()) continue;
         const auto cause = error_from_reply(results[i].text(), has_script(commands));
-        const auto failure = for_application(cause, {});  // No proxy has caused it.
+        // An error inside the reply to EXEC comes from Redis, so no text is passed to be tested for a proxy's wording.
+        const auto failure = for_application(cause, {});
         throw failed_command(with_effect(failure, effect::in_doubt), i);
     }
     return results;

@@ -35,15 +35,17 @@ using tls_connector = std::function<void(redisContext&, const std::function<void
 
 inline constexpr const char* tls_remedy = "use rediss://";
 
-/// Otherwise, hiredis would take an earlier error of this thread for a failure of the next request.
+/// Clears this thread's OpenSSL error queue, so that hiredis does not blame an earlier error on the next request.
 inline void clear_tls_errors() noexcept { ::ERR_clear_error(); }
 
-/// Throws errc::tls_failed if one side has rejected the other. A connection that has merely broken is worth a retry.
+/// Throws errc::tls_failed, which is permanent, if one side has rejected the other. Does not throw if the connection
+/// has merely broken, because a retry may then succeed.
 inline void throw_if_rejected(const SSL& session, const std::string& server) {
     if (ERR_GET_LIB(::ERR_peek_last_error()) == ERR_LIB_SSL) openssl::fail(server, openssl::handshake_error(session));
 }
 
-/// Returns whether the handshake has succeeded. It tries once more after the deadline, in case this process was paused.
+/// Returns whether the handshake has succeeded. This process may have been paused past the deadline, so SSL_connect()
+/// is called once more before a timeout is reported.
 [[nodiscard]] inline bool finish_handshake(SSL& session, os::socket_handle socket, clock::time_point deadline,
                                            const std::string& server) {
     for (;;) {
@@ -56,8 +58,9 @@ inline void throw_if_rejected(const SSL& session, const std::string& server) {
     }
 }
 
-/// Performs the handshake, and returns the session, which then belongs to the context. That stays non-blocking, because
-/// a blocking OpenSSL would ignore the deadline of a request, and a signal would fail a write.
+/// Performs the handshake, and returns the TLS session, which then belongs to the context. The context stays
+/// non-blocking, because in blocking mode OpenSSL would ignore the deadline of a request, and a signal would fail a
+/// write.
 inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, milliseconds timeout,
                       const std::string& server) {
     SSL& session = *owned;
@@ -88,8 +91,8 @@ inline SSL& start_tls(redisContext& context, openssl::session_ptr owned, millise
         try {
             log_in();
         } catch (const error&) {
-            // With TLS 1.3, a server rejects a client only after the handshake. Its alert is unread if our write
-            // failed.
+            // With TLS 1.3, a server rejects a client only after the handshake. If the login has failed while writing,
+            // the server's alert is still unread, so peek at the input to make OpenSSL report the alert.
             char byte = 0;
             ::SSL_peek(&session, &byte, 1);
             throw_if_rejected(session, server);
