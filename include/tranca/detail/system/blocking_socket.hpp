@@ -110,7 +110,7 @@ inline void reserve_standard_streams() noexcept {}
 
 #endif
 
-/// Waits for `events` or a failure, and returns what has occurred. That is zero after the timeout or a signal.
+/// Waits for `events` or a failure. Returns the events that have occurred, or zero after the timeout or a signal.
 inline short wait_until_ready(socket_handle socket, short events, poll_timeout timeout) noexcept {
     pollfd entry{socket, events, 0};
     poll_sockets(&entry, 1, timeout);
@@ -121,11 +121,11 @@ inline short wait_until_ready(socket_handle socket, short events, poll_timeout t
     return wait_until_ready(socket, POLLIN, timeout) != 0;
 }
 
-/// Returns whether the peer has closed or reset the connection. Unread data alone does not mean that, because it may be
-/// a TLS session ticket or a RESP3 push message.
+/// Returns whether the peer has closed or reset the connection. A readable socket is not necessarily closed, because
+/// the unread data may be a TLS session ticket or a RESP3 push message.
 [[nodiscard]] inline bool is_closed_by_peer(socket_handle socket) noexcept {
 #ifdef POLLRDHUP
-    // This also sees past unread data, such as the close_notify of TLS.
+    // POLLRDHUP detects a close even behind unread data, such as the close_notify of TLS.
     return wait_until_ready(socket, POLLRDHUP, poll_timeout::zero()) != 0;
 #else
     if (!wait_until_readable(socket, poll_timeout::zero())) return false;
@@ -174,7 +174,7 @@ struct sigpipe_guard {
 
 #else
 
-// Linux has no such socket option and hiredis does not pass MSG_NOSIGNAL, so the signal is blocked and then discarded.
+// Linux has no SO_NOSIGPIPE and hiredis does not pass MSG_NOSIGNAL, so the signal is blocked and then discarded.
 class sigpipe_guard {
 public:
     explicit sigpipe_guard(int /*socket*/) noexcept {
@@ -201,7 +201,7 @@ private:
     sigset_t sigpipe_{};
     bool has_succeeded_ = false;
     bool was_blocked_ = false;
-    bool was_pending_ = false;  // That signal belongs to the application.
+    bool was_pending_ = false;  // A SIGPIPE that was already pending is the application's, and is not discarded.
 };
 
 #endif

@@ -13,8 +13,9 @@ void watch_for_exit() noexcept;
 template <class User>
 inline const bool is_loading_thread_watched = (watch_for_exit(), true);
 
-/// Returns whether the object has static storage duration, or the main thread has begun to exit. Windows detects only
-/// the former, and a fully static executable only the latter. This may take the lock of the dynamic loader.
+/// Returns whether exit() may be what is destroying the object, because the object has static storage duration or the
+/// main thread has begun to exit. Windows detects only static storage, and a fully static executable only the exit of
+/// the main thread. The call may take the lock of the dynamic loader.
 [[nodiscard]] bool may_be_destroyed_by_exit(const void* object) noexcept;
 
 }  // namespace detail::os

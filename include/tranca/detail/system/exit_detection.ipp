@@ -52,7 +52,8 @@ struct exit_watcher {
 
 TRANCA_INLINE void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watcher watcher; }
 
-// Nothing announces an exit() on another thread, but an address inside a loaded module has static storage.
+// `is_exiting` is not set if a thread other than the main thread calls exit(). Static objects are recognized even then,
+// because their addresses are inside a loaded module.
 TRANCA_INLINE bool may_be_destroyed_by_exit(const void* object) noexcept {
     Dl_info module{};
     return is_exiting || ::dladdr(object, &module) != 0;

@@ -22,7 +22,7 @@ void start_sockets() noexcept;
 /// Fills a buffer of at most 256 bytes from the system's random source, and returns the failure, if any.
 [[nodiscard]] std::error_code fill_random(unsigned char* bytes, std::size_t size) noexcept;
 
-/// Returns the process ID without a system call, because tranca checks for fork() five times per lock.
+/// Returns the process ID without a system call, because every acquire and release checks for fork() several times.
 [[nodiscard]] int cached_process_id() noexcept;
 
 /// Returns "<host>:<pid>", which identifies a holder.

@@ -90,7 +90,8 @@ TRANCA_INLINE int cached_process_id() noexcept {
 }
 
 TRANCA_INLINE std::string process_label() {
-    static const auto* const host = new std::string{host_label()};  // Leaked, because destructors may lock at exit.
+    // The string is leaked, because the destructor of a static object may still acquire a lock at exit.
+    static const auto* const host = new std::string{host_label()};
     return *host + ':' + std::to_string(cached_process_id());
 }
 

@@ -53,7 +53,7 @@ struct numeric_address {
 }
 
 struct lookup_result {
-    std::vector<numeric_address> addresses;  ///< Those of IPv4 come first, as in hiredis.
+    std::vector<numeric_address> addresses;  ///< IPv4 addresses come first, as in hiredis.
     std::string reason;                      ///< Why there are no addresses.
 };
 

@@ -32,7 +32,8 @@ inline void use_scheduling_of_main_thread() noexcept {
     if (::sched_getaffinity(main_thread, sizeof main_cpus, &main_cpus) != 0) return;
     cpu_set_t both;
     CPU_OR(&both, &cpus, &main_cpus);
-    if (!CPU_EQUAL(&both, &cpus)) ::sched_setaffinity(0, sizeof both, &both);  // A seccomp filter may forbid the call.
+    // Set the affinity only if it changes, because a seccomp filter may forbid the call.
+    if (!CPU_EQUAL(&both, &cpus)) ::sched_setaffinity(0, sizeof both, &both);
 #endif
 }
 
@@ -45,7 +46,9 @@ inline void use_scheduling_of_main_thread() noexcept {
 #endif
 }
 
-#ifdef _WIN32  // Joining a thread hangs while a DLL is being unloaded, which is when its static connection would do so.
+// On Windows, joining a thread hangs while a DLL is being unloaded. A static connection in that DLL would join its idle
+// threads at exactly that time.
+#ifdef _WIN32
 inline constexpr bool may_keep_idle_threads = false;
 #else
 inline constexpr bool may_keep_idle_threads = true;
@@ -65,8 +68,8 @@ private:
 #endif
 };
 
-/// Starts a thread that blocks all signals except those of a crash, so that they keep going to the application's own
-/// threads, and that calls use_scheduling_of_main_thread(). Throws std::system_error.
+/// Starts a thread that blocks all signals except those of a crash, so that signals keep going to the application's own
+/// threads. The new thread calls use_scheduling_of_main_thread() before `work`. Throws std::system_error.
 template <class Work>
 [[nodiscard]] std::thread start_thread_without_signals(Work work) {
 #ifndef _WIN32

@@ -10,7 +10,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Returns from half of `interval` to all of it, so that clients that have started together do not stay in step.
+/// Returns a random duration between half of `interval` and all of it, so that clients that have started together do
+/// not stay in step.
 [[nodiscard]] inline clock::duration with_jitter(clock::duration interval) noexcept {
     unsigned char random = 0;
     static_cast<void>(os::fill_random(&random, 1));  // A failure only loses the jitter.

@@ -12,7 +12,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A condition on which threads wait in the order of their arrival. With a plain condition variable, a busy thread
-/// could keep a context or a lock to itself. The caller's mutex guards it.
+/// could keep a context or a lock to itself. Callers must hold the same mutex for every member function.
 class fifo_condition {
 public:
     /// Waits until this caller is the first in line and `is_ready` returns true. Returns false after the timeout.
@@ -28,7 +28,8 @@ public:
         return true;
     }
 
-    /// Waits for a context as wait_for() does, and throws errc::timeout after the timeout.
+    /// Like wait_for(), but throws errc::timeout, with a message about waiting for a connection, instead of returning
+    /// false.
     template <class Predicate>
     void wait(std::unique_lock<std::mutex>& lock, milliseconds timeout, Predicate is_ready) {
         const bool has_turn = wait_for(lock, timeout, is_ready);

@@ -24,7 +24,7 @@ namespace detail {
 template <class Reference, class Type = std::remove_reference_t<Reference>>
 inline constexpr bool is_literal = std::is_array_v<Type>&& std::is_const_v<std::remove_extent_t<Type>>;
 
-/// The name of a primitive that has only one.
+/// The name of a primitive that takes a single name, unlike multi_lock.
 struct lock_name : std::string_view {
     lock_name() = default;
     lock_name(std::nullptr_t) = delete;
@@ -36,7 +36,8 @@ struct lock_name : std::string_view {
                                                      std::is_convertible_v<String, std::string_view>>>
     lock_name(String&& name) : std::string_view(view_of(std::forward<String>(name))) {}
 
-    /// A pointer and a length remain one name, as for any string, but nobody needs to give the length of a literal.
+    /// Accepts a pointer and a length as one name, as std::string_view does. Literals are excluded, because {"stock",
+    /// id} is almost certainly not meant as a pointer and a length.
     template <class Data, class = std::enable_if_t<std::is_convertible_v<Data, const char*> && !is_literal<Data> &&
                                                    !std::is_null_pointer_v<std::decay_t<Data>>>>
     lock_name(Data&& data, std::size_t size) : std::string_view(data, size) {}
@@ -75,7 +76,7 @@ struct lock_names : std::vector<std::string> {
               class = std::enable_if_t<std::is_constructible_v<std::string, decltype(*std::declval<Iterator>())>>>
     lock_names(Iterator first, Iterator last) : vector(first, last) {}
 
-    /// The pointer is deduced, because the 0 in {0, 1} would convert to a null one.
+    /// The pointer's type is deduced so that {0, 1} does not compile. Otherwise, the 0 would convert to a null pointer.
     template <class String, class = std::enable_if_t<std::is_same_v<String, std::string>>>
     lock_names(const String* first, std::size_t count) : vector(first, first + count) {}
 

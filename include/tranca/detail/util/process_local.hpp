@@ -9,7 +9,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A default-constructed T for each process. A forked child neither uses nor destroys the one that it inherits, whose
+/// A default-constructed T for each process. A forked child neither uses nor destroys the T that it inherits, whose
 /// mutex may be locked and whose sockets belong to the parent.
 template <class T>
 class process_local {
@@ -40,7 +40,7 @@ private:
         T value;
     };
 
-    // The list keeps leak detectors quiet.
+    // Keeps the abandoned node reachable from a static list, so that leak detectors do not report it.
     static void leak(node* inherited) noexcept {
         static std::atomic<node*> leaked{nullptr};
         inherited->next_leaked = leaked.exchange(inherited);

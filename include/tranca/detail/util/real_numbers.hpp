@@ -32,7 +32,8 @@ enum class real_kind { finite, positive_infinity, negative_infinity, not_a_numbe
     constexpr std::uint64_t sign = std::uint64_t{1} << 63;
     constexpr std::uint64_t infinity = std::uint64_t{0x7ff} << 52;
 
-    // The layout of a long double varies, but its fraction is in the range of a double and is of the same kind.
+    // The layout of a long double varies, so the bits of a double are inspected instead. A direct cast could overflow,
+    // but the fraction from frexp() always fits, and is infinite or NaN exactly if the value is.
     const volatile long double hidden_from_optimizer = value;
     int exponent = 0;
     const volatile auto stored_fraction = static_cast<double>(std::frexp(hidden_from_optimizer, &exponent));
@@ -65,7 +66,7 @@ template <class Real>
     return text;
 }
 
-#else  // libc++ lacks from_chars for these types, and on older Apple systems to_chars as well.
+#else  // libc++ lacks floating-point from_chars, and on older Apple systems to_chars as well.
 
 template <class Real>
 [[nodiscard]] std::optional<Real> parse_finite(std::string_view text) {
@@ -99,7 +100,8 @@ template <class Real>
     if (text == "inf" || text == "+inf") return infinity;
     if (text == "-inf") return -infinity;
     if (text.find_first_not_of("0123456789.eE+-") != std::string_view::npos) return std::nullopt;
-    if (!text.empty() && text.front() == '+') return std::nullopt;  // Only a stream would accept it.
+    // Reject a leading plus sign here, because from_chars() rejects it but the stream-based fallback would not.
+    if (!text.empty() && text.front() == '+') return std::nullopt;
     return parse_finite<double>(text);
 }
 
