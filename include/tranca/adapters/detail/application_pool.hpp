@@ -19,10 +19,12 @@ namespace detail {
 /// Bounds a search through the application's pool, whose size is unknown and which may create contexts without end.
 class skipped_contexts {
 public:
-    /// Records a context, and returns whether the search may go on past it. That ends after a second, or when an
-    /// address or a descriptor recurs, because the pool is then lending a replacement.
+    /// Records a context, and returns whether the search may continue. The search ends after one second, after too many
+    /// failed contexts, or when a context's memory address or descriptor recurs, because the pool is then lending
+    /// replacements for the contexts that were skipped.
     [[nodiscard]] bool add(const redisContext& context) {
-        // The wait for an exhausted pool does not count, whereas a failed attempt to connect does.
+        // If the first context has no error, restart the time limit, so that a wait for an exhausted pool does not
+        // count. The time of a failed attempt to connect does count.
         if (addresses_.empty() && context.err == 0) deadline_ = deadline_after(time_limit);
         const bool is_new_address = addresses_.insert(&context).second;
         if (!is_new_address || clock::now() >= deadline_) return false;
@@ -33,7 +35,8 @@ public:
 
 private:
     static constexpr milliseconds time_limit{1'000};
-    static constexpr int max_failed = 32;  // A failed context has no descriptor, and its address may never recur.
+    // Failed contexts need their own limit, because they have no descriptor and their addresses may never recur.
+    static constexpr int max_failed = 32;
 
     clock::time_point deadline_ = deadline_after(time_limit);
     std::set<const redisContext*> addresses_;
@@ -41,7 +44,8 @@ private:
     int failed_count_ = 0;
 };
 
-/// A session on the application's pool, which blocks while it is exhausted, and replaces a context whose `err` is set.
+/// A session on the application's pool. The pool is expected to block while it is exhausted, and to replace a context
+/// whose `err` is set.
 class application_pool final : public session {
 public:
     /// `lend` returns a pointer whose destruction gives the context back.
@@ -55,21 +59,23 @@ public:
         return replies;
     }
 
-    // While the server stays a replica, each operation would otherwise reconnect the whole pool.
+    // Discards the contexts at most once per second. While the server stays a replica, every operation fails, and would
+    // otherwise reconnect the whole pool.
     void discard_stale_connections() override {
         if (clock::now() < next_discard_.load()) return;
         try {
             invalidate_idle_contexts();
             next_discard_ = deadline_after(milliseconds{1'000});
         } catch (const error&) {
-            // The next request reports that.
+            // The pool cannot lend a context, which the next request will report.
         }
     }
 
     bool is_thread_safe() const noexcept override { return is_thread_safe_; }
 
 private:
-    // After a restart or an idle timeout, the server has closed all the contexts.
+    // Borrows contexts until it finds an open one, because the server may have closed all of them in a restart or after
+    // an idle timeout.
     [[nodiscard]] std::shared_ptr<redisContext> borrow_open_context() const {
         skipped_contexts skipped;
         for (;;) {
@@ -85,7 +91,7 @@ private:
     }
 
     // Unread input is either harmless, such as a TLS session ticket, or comes from a proxy that has ended TLS and keeps
-    // its socket open. An empty request tells them apart.
+    // its socket open. A round trip with only the ECHO of lent_round_trip() tells the two cases apart.
     [[nodiscard]] static bool is_open(redisContext& context) {
         if (!os::wait_until_readable(context.fd, os::poll_timeout::zero())) return true;
         if (os::is_closed_by_peer(context.fd)) return false;
@@ -99,7 +105,9 @@ private:
     }
 
     void invalidate_idle_contexts() const {
-        constexpr int max_count = 128;  // A pool that frees its contexts later would otherwise keep opening new ones.
+        // If the pool delays freeing its contexts, no address or descriptor recurs. Without this limit, the loop would
+        // then keep making the pool open new contexts.
+        constexpr int max_count = 128;
         skipped_contexts skipped;
         for (int count = 0; count < max_count; ++count) {
             const auto context = borrow();

@@ -39,7 +39,7 @@ private:
         std::mutex mutex;
         fifo_condition available;
         std::thread::id user;
-        redisContext* context = nullptr;  // Belongs to `user`, and is null in a forked child.
+        redisContext* context = nullptr;  // Only the thread `user` may access it. Null in a forked child.
     };
 
     // Exclusive access to the context.

@@ -19,7 +19,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Lets a command_function return anything that a reply can own, although a reply takes ownership only explicitly.
+/// A reply with implicit constructors, so that a command_function can return any pointer that a reply can own. The
+/// constructors of reply itself are explicit.
 struct forwarded_reply : reply {
     template <class Result, class = std::enable_if_t<std::is_constructible_v<reply, Result>>>
     forwarded_reply(Result result) : reply(std::move(result)) {}
@@ -59,7 +60,8 @@ public:
         return replies;
     }
 
-    // MULTI and EXEC could reach different connections of a pool.
+    // Runs the transaction as one script, because a client with a pool could send MULTI and EXEC on different
+    // connections.
     reply transaction(std::vector<command_words> commands, const send_options& /*options*/) override {
         const auto script = std::string{run_commands_function} + "return (run_commands(1))";
         const scripted_transaction request{commands, {}, {}};
@@ -68,7 +70,8 @@ public:
         return replies;
     }
 
-    // A restart or an idle timeout takes longer than this, and a busy connection is spared the extra request.
+    // A connection that has replied in the last 100 ms is assumed to be open, because a restart or an idle timeout
+    // takes longer. A busy connection thus avoids the extra request that tests it before a commit.
     bool may_be_stale() const noexcept override {
         return os::time_with_suspensions() - last_reply_.load() > milliseconds{100};
     }
@@ -78,13 +81,16 @@ public:
 
 private:
     reply send(const command_words& words) {
-        const os::sigpipe_guard no_sigpipe{os::no_socket};  // Clients that use hiredis leave that to their callers.
+        // Clients that are built on hiredis leave the handling of SIGPIPE to their callers.
+        const os::sigpipe_guard no_sigpipe{os::no_socket};
         try {
             reply result = run_(words, routing_key_of(words));
             last_reply_ = os::time_with_suspensions();
             return result;
         } catch (const error& failure) {
-            throw error{failure};  // As a subclass such as lease_lost, it would seem to be about the caller's lock.
+            // Slice the exception on purpose. A subclass such as lease_lost, thrown by the application's function,
+            // would seem to be about the caller's lock.
+            throw error{failure};
         } catch (const std::exception& failure) {
             // Some clients throw the text of an error reply. Anything else is probably a broken connection.
             const std::string_view message = failure.what();

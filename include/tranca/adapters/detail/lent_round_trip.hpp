@@ -18,8 +18,9 @@ namespace detail::hiredis {
 /// the application could otherwise have kept using after a pause of the server.
 inline constexpr milliseconds lent_context_timeout{30'000};
 
-/// Returns one reply per command, as round_trip() does. An unread "OK" to one of the application's commands would look
-/// like a granted lock, so a leading ECHO proves that the replies after it are ours.
+/// Returns one reply per command, as round_trip() does. If the application has left an "OK" unread on the context, that
+/// reply would look like a granted lock. The request therefore starts with an ECHO of a unique marker, which proves
+/// that the replies after the marker are ours.
 [[nodiscard]] inline std::vector<reply> lent_round_trip(redisContext& context, std::vector<command_words> commands,
                                                         const undo_command& undo) {
     require_usable(&context, "redisContext");

@@ -37,7 +37,8 @@ public:
 private:
     enum class progress { unsent, sent, redirected };
 
-    // Carries a reply out of RedisCluster::command(), which would otherwise wait for it again.
+    // Thrown to carry a reply out of RedisCluster::command(), which would otherwise wait for the reply that our
+    // callback has already read.
     struct answered {
         reply result;
     };
@@ -46,8 +47,8 @@ private:
         return reply{client.command([this](sw::redis::Connection& server) { send(server); })};
     }
 
-    // RedisCluster calls its function again after a redirect, but also after a lost reply. The function can tell the
-    // two apart only if it reads the reply itself.
+    // RedisCluster::command() calls its callback again after a redirect, but also after a lost reply, when the command
+    // may already have run. The callback can tell the two cases apart only if it reads the reply itself.
     reply exchange(sw::redis::RedisCluster& client, sw::redis::StringView key) {
         try {
             client.command([this](sw::redis::Connection& node, sw::redis::StringView) { send_and_receive(node); }, key);
@@ -93,8 +94,8 @@ private:
     std::optional<error> lost_reply_;
 };
 
-/// Makes the client replace its idle connections to the server of `key`. The pool lends them in rotation, so this is
-/// finished as soon as it lends a new one.
+/// Makes the client replace its idle connections to the server of `key`. The client's pool lends connections in
+/// rotation, so all idle connections have been visited as soon as it lends a newly created one.
 template <class Client>
 void discard_idle_connections(Client& client, std::string_view key) {
     struct visited {
@@ -118,7 +119,8 @@ void discard_idle_connections(Client& client, std::string_view key) {
     }
 }
 
-/// A restart, failover or silent drop affects the whole pool, so a retry would just find the next broken connection.
+/// Runs one command, and discards the client's idle connections after READONLY or a lost reply. A restart, failover or
+/// silent drop affects the whole pool, so a retry would otherwise just find the next broken connection.
 template <class Client>
 reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) {
     try {

@@ -31,8 +31,8 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return words;
 }
 
-/// Adds the names of the commands to the message of an error, but not their arguments, which may be secret. They come
-/// last, because applications test how the reply of Redis begins.
+/// Adds the names of the commands to the message of an error, but not their arguments, which may be secret. The names
+/// go at the end, because applications match the start of the message against Redis error replies.
 [[nodiscard]] inline error with_names_of(const std::vector<command_words>& commands, const error& cause) {
     std::string names;
     for (const auto& each : commands)
@@ -40,7 +40,7 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ")");
 }
 
-/// Names only the command that has failed.
+/// Like with_names_of(), but names only the command of a transaction that has failed.
 [[nodiscard]] inline error with_name_of_failed(const std::vector<command_words>& commands,
                                                const failed_command& cause) {
     if (cause.index >= commands.size()) return with_names_of(commands, cause);  // EXEC has returned too many replies.

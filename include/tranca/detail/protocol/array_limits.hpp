@@ -23,7 +23,8 @@ namespace detail {
     return *functions;
 }
 
-/// `Count` depends on the hiredis version.
+/// Creates an array as hiredis does, or returns null if the array is too long or too deeply nested. `Count` is a
+/// template parameter because the type differs between versions of hiredis.
 template <class Count>
 void* make_limited_array(const redisReadTask* task, Count elements) {
     constexpr std::size_t max_elements = std::size_t{1} << 24U;
@@ -31,14 +32,16 @@ void* make_limited_array(const redisReadTask* task, Count elements) {
     int depth = 0;
     for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
         ++depth;
-    // Only the outer levels of a legitimate reply are long, down to the entries of an XREAD in a commit. Deeper ones
-    // get a lower limit, because freeing an array takes time for each announced element even if none arrived.
+    // In a legitimate reply, only arrays in the outer five levels are long, the deepest being the entries of an XREAD
+    // in a commit. Deeper arrays get a lower limit, because freeing an array takes time for each announced element,
+    // even if no element has arrived.
     const auto limit = depth < 5 ? max_elements : max_elements / 16;
     const bool is_allowed = depth < max_depth && static_cast<std::size_t>(elements) <= limit;
     return is_allowed ? default_reply_functions().createArray(task, elements) : nullptr;
 }
 
-/// Returns the factories for redisReader::fn that make it fail with REDIS_ERR_OOM on an array beyond those limits.
+/// Returns factories for redisReader::fn that make the reader fail with REDIS_ERR_OOM on an array beyond the limits of
+/// make_limited_array().
 [[nodiscard]] inline redisReplyObjectFunctions* limited_reply_functions() {
     static auto limited = [] {
         auto functions = default_reply_functions();

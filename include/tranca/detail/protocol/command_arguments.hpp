@@ -23,13 +23,14 @@ namespace detail {
     return words;
 }
 
-/// Returns the keys that follow their number, which is at the index `at`.
+/// Returns the keys of a command such as EVAL, which has `numkeys` at the index `at`, followed by the keys.
 [[nodiscard]] inline command_words counted_keys(const command_words& command, std::size_t at, std::size_t stride = 1) {
     if (at >= command.size()) return {};
     return slice(command, at + 1, parse_integer<std::size_t>(command[at]).value_or(0), stride);
 }
 
-/// Returns the index after the first of `keywords` from the index `first` on, or the size of the command.
+/// Searches for any of `keywords`, starting at the index `first`. Returns the index after the match, or the size of the
+/// command if there is no match.
 [[nodiscard]] inline std::size_t index_after(const command_words& command, std::size_t first,
                                              std::initializer_list<std::string_view> keywords) noexcept {
     for (auto i = first; i < command.size(); ++i)
@@ -37,7 +38,8 @@ namespace detail {
     return command.size();
 }
 
-/// Finds an option of XREAD or XREADGROUP, and skips the names of the group and the consumer.
+/// Like index_after() for an option of XREAD or XREADGROUP. Skips the names of the group and the consumer, which could
+/// be spelled like an option.
 [[nodiscard]] inline std::size_t index_after_option(const command_words& read, std::string_view option) noexcept {
     for (std::size_t i = 1; i < read.size(); ++i) {
         if (is_one_of(read[i], {option})) return i + 1;
@@ -54,7 +56,8 @@ namespace detail {
                                        "BZMPOP", "WAIT", "WAITAOF"});
 }
 
-/// Returns whether a command is known never to write. Others are not safe to run in an attempt, which may be repeated.
+/// Returns whether a command is known never to write. Only such commands may accompany an attempt to take a lock,
+/// because the attempt may be repeated.
 [[nodiscard]] inline bool only_reads(std::string_view name) noexcept {
     // clang-format off
     return is_one_of(name, {
@@ -71,8 +74,8 @@ namespace detail {
     // clang-format on
 }
 
-/// Returns the keys of a command. A command that is not listed here, such as a module's or BLPOP, is assumed to start
-/// with its only key.
+/// Returns the keys of a command. For a command that is not listed here, such as a module's or BLPOP, the first
+/// argument is assumed to be the only key.
 [[nodiscard]] inline command_words keys_of(const command_words& command) {
     const auto name = command.front();
     const auto all = command.size();

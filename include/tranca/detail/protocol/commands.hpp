@@ -16,7 +16,9 @@ namespace detail {
 /// The name of a command, followed by its arguments.
 using command_words = std::vector<std::string_view>;
 
-/// Returns the commands that take back a request, for a server that may still run it after its timeout. May be empty.
+/// A function that returns the *undo* of a request: the commands that reverse it, such as the release of the lock that
+/// it takes. A stalled server may still run a request that has timed out, so the undo is then sent behind the request
+/// on the same socket. The function is empty if the request needs no undo.
 using undo_command = std::function<command_list()>;
 
 /// Returns views of a command, which has to outlive them.
@@ -27,7 +29,8 @@ using undo_command = std::function<command_list()>;
 /// Throws errc::invalid_argument if the command is empty, or is written as one string in the style of redisCommand().
 void require_name(const command_words& command);
 
-/// Returns the text of an error up to where Redis repeats an argument of `commands` that may be a password or a value.
+/// Returns the text of an error, cut off where Redis starts to quote an argument of `commands` that may be a password
+/// or a stored value.
 [[nodiscard]] std::string without_values(const error& failure, const std::vector<command_words>& commands);
 
 /// Returns whether the command affects later commands on the same connection.

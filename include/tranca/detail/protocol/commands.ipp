@@ -19,7 +19,7 @@ TRANCA_INLINE std::vector<command_words> words_of(const command_list& commands) 
     return result;
 }
 
-// The message leaves the name out, because it may then contain a password.
+// The message does not quote the name, because a whole command written as one string may contain a password.
 TRANCA_INLINE void require_name(const command_words& command) {
     if (command.empty() || command.front().empty()) throw error(errc::invalid_argument, "a command must not be empty");
     if (command.front().find_first_of(" \t\r\n") != std::string_view::npos)

@@ -16,7 +16,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// While a hash slot moves, a Cluster node aborts a script with this text if it uses a key that it has just deleted.
+/// If a script uses a key that it has just deleted while the key's hash slot is migrating, the Cluster node aborts the
+/// script with this text.
 inline constexpr std::string_view script_aborted_by_migration = "to access a non local key";
 
 /// Redis sends this instead of NOAUTH for a command that is too long to parse before AUTH.
@@ -89,8 +90,10 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
 [[nodiscard]] inline errc classify_error_reply(std::string_view reply_text) noexcept {
     if (const auto code = code_of_first_word(reply_text)) return *code;
     if (const auto code = code_of_wrapped_reply(reply_text)) return *code;
-    if (reply_text == "ERR Invalid argument") return errc::unavailable;  // twemproxy's LOADING, BUSY and OOM.
-    if (starts_with(reply_text, "ERR unknown")) return errc::server;     // The rest quotes the caller's command.
+    // twemproxy sends this text in place of LOADING, BUSY and OOM.
+    if (reply_text == "ERR Invalid argument") return errc::unavailable;
+    // The rest of an "ERR unknown" reply quotes the caller's command, and so must not be searched for phrases.
+    if (starts_with(reply_text, "ERR unknown")) return errc::server;
     for (const auto& [phrase, code] : error_phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
     return wraps_another_reply(reply_text) ? errc::server : final_or_unavailable(reply_text);
@@ -112,7 +115,7 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
     return is_one_of(take_until(reply_text, "'`"), {"EVAL", "EVALSHA", "GET", "SET", "MULTI", "SELECT"});
 }
 
-/// Converts an error reply to one of the library's own commands.
+/// Returns the error for an error reply, assuming that the command was one of the library's own.
 [[nodiscard]] inline error error_from_reply(std::string_view reply_text) {
     if (starts_with(reply_text, too_long_without_auth))
         return {errc::authentication, "NOAUTH the server requires a password"};
@@ -138,8 +141,9 @@ inline constexpr std::string_view proxy_phrases[]{
     return false;
 }
 
-/// Adjusts the result of error_from_reply() for a command of the application. We know all permanent errors of our own
-/// commands, but here an unknown one, such as "ERR no such key", is permanent unless it looks like a proxy's.
+/// Adjusts the result of error_from_reply() for a command of the application. For the library's commands, all permanent
+/// errors are known, so an unrecognized reply counts as temporary. For the application's commands, an unrecognized
+/// reply such as "ERR no such key" is permanent, unless it has the wording of a proxy.
 [[nodiscard]] inline error for_application(const error& failure, std::string_view reply_text) {
     const bool is_ordinary = failure.reason() == errc::unavailable && !is_from_proxy(reply_text);
     const bool may_have_run = failure.in_doubt() && !is_ordinary;
@@ -177,11 +181,12 @@ inline constexpr std::pair<errc, std::string_view> server_phrases[]{
     {errc::max_clients, "ERR max number of clients"},
 };
 
-/// Returns whether an error reply to the application's script only looks like the server's, as "TRYAGAIN later" does.
+/// Returns whether an error reply has one of the server's error codes but not the server's wording. Such a reply, for
+/// example "TRYAGAIN later", was made up by the application's script.
 [[nodiscard]] inline bool imitates_server_error(std::string_view reply_text) noexcept {
     const auto reason = classify_error_reply(reply_text);
     if (reason == errc::server || reason == errc::wrong_type || reason == errc::unavailable) return false;
-    if (remedy_for(reason) == remedy::redirect) {  // The real ones look like "MOVED 3999 127.0.0.1:6381".
+    if (remedy_for(reason) == remedy::redirect) {  // A real redirect looks like "MOVED 3999 127.0.0.1:6381".
         static_cast<void>(take_item(reply_text, " "));
         const bool has_slot = parse_integer<unsigned>(take_item(reply_text, " ")).has_value();
         const auto address = take_item(reply_text, " ");
@@ -192,12 +197,13 @@ inline constexpr std::pair<errc, std::string_view> server_phrases[]{
     return true;
 }
 
-/// Returns an error that the application's script has made up, possibly after it has written.
+/// Converts an error reply that the application's script has made up. The error is in doubt, because the script may
+/// have written first.
 [[nodiscard]] inline error script_error(std::string_view text) {
     return {errc::server, printable(text, 500), effect::in_doubt};
 }
 
-/// Converts an error reply to a request that may contain a script of the application.
+/// Returns the error for an error reply, where the request may have contained a script of the application.
 [[nodiscard]] inline error error_from_reply(std::string_view reply_text, bool may_be_from_script) {
     return may_be_from_script && imitates_server_error(reply_text) ? script_error(reply_text)
                                                                    : error_from_reply(reply_text);
@@ -207,7 +213,8 @@ inline constexpr std::pair<errc, std::string_view> server_phrases[]{
 [[nodiscard]] inline bool has_script_started(std::string_view command_name, std::string_view reply_text) noexcept {
     if (!runs_a_script(command_name) || starts_with(reply_text, "ERR Error compiling")) return false;
     if (contains_words(reply_text, "user_script") || contains_words(reply_text, "user_function")) return true;
-    const auto code = code_of_first_word(reply_text);  // Most of them are rejections of the whole command.
+    // A known error code other than WRONGTYPE is taken to mean that the server rejected the script before running it.
+    const auto code = code_of_first_word(reply_text);
     return !code || code == errc::wrong_type;
 }
 

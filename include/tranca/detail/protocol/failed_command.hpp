@@ -12,7 +12,7 @@ namespace detail {
 struct failed_command : error {
     failed_command(const error& cause, std::size_t position) : error(cause), index(position) {}
 
-    std::size_t index;  ///< Among the caller's commands, so not counting MULTI.
+    std::size_t index;  ///< The position among the caller's commands, not counting MULTI.
 };
 
 }  // namespace detail

@@ -27,8 +27,9 @@ using session_ptr = std::unique_ptr<SSL, decltype(&::SSL_free)>;
     throw error(code, "starting TLS with " + server + ": " + reason);
 }
 
-/// Must precede any other use of OpenSSL for a new connection. A static guard releases after main() has returned, so
-/// OpenSSL must not shut down at exit, although it will if the application has initialized it first.
+/// Initializes OpenSSL, and must precede any other use of it for a new connection. A static guard releases its lock
+/// after main() has returned, so OpenSSL is told not to shut down at exit. That option has no effect if the application
+/// has initialized OpenSSL first.
 inline void initialize(const std::string& server) {
     const bool is_running = ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1;
     if (!is_running) fail(server, "OpenSSL has shut down");
@@ -44,7 +45,7 @@ inline void initialize(const std::string& server) {
     return reason == nullptr ? "unknown reason" : reason;
 }
 
-/// Loads the trusted CAs and the client certificate. Those of the system take about 60 ms.
+/// Loads the trusted CAs and the client certificate. Loading the system's CAs takes about 60 ms.
 [[nodiscard]] inline context_ptr make_context(const tls_options& tls, const std::string& server) {
     const auto require = [&](bool has_succeeded, const std::string& step) {
         if (!has_succeeded) fail(server, step + ": " + take_error());
@@ -96,8 +97,9 @@ inline void initialize(const std::string& server) {
     return {trusts_the_system ? system_file : tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key};
 }
 
-/// A context that is loaded again when its files have changed. If that fails, the previous one stays in use, because a
-/// rotation may be half complete, or the process may have changed its directory. Calls must not overlap.
+/// An SSL_CTX that is reloaded when its files have changed. If reloading fails, the previous SSL_CTX stays in use,
+/// because a certificate rotation may be half complete, or the process may have changed its working directory. Calls
+/// must not overlap.
 class reloading_context {
 public:
     [[nodiscard]] session_ptr new_session(const tls_options& tls, const std::string& host, const std::string& server) {
@@ -116,7 +118,8 @@ public:
     }
 
 private:
-    // If ca_directory or the system's file has vanished, loading would succeed, and the result would trust nobody.
+    // Returns whether a file has changed and none has vanished. Without ca_directory or the system's CA file, loading
+    // would still succeed, but the new context would trust no server.
     [[nodiscard]] bool needs_loading(const std::vector<std::string>& versions) const {
         for (std::size_t i = 0; i < versions_.size(); ++i)
             if (versions[i].empty() && !versions_[i].empty()) return false;
@@ -124,7 +127,7 @@ private:
     }
 
     context_ptr context_{nullptr, &::SSL_CTX_free};
-    std::vector<std::string> versions_;  // Those of files_of() when the context was loaded.
+    std::vector<std::string> versions_;  // The version of each path in files_of() when the context was loaded.
 };
 
 /// Explains why a handshake has failed, and clears this thread's errors.

@@ -19,8 +19,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Throws errc::invalid_argument unless a script can run the command. Unlike EXEC, a script would find that out only
-/// after it has applied the earlier commands.
+/// Throws errc::invalid_argument unless a script can run the command. The check is made up front, because a script
+/// would fail on the command only after it has applied the earlier commands.
 inline void require_scriptable(const command_words& command) {
     constexpr std::size_t max_words = 7'900;  // Lua's unpack() is limited to just under 8,000 values.
     require_name(command);
@@ -45,8 +45,8 @@ inline void require_commands(const std::vector<command_words>& commands) {
     throw lease_lost("nothing was written, because \"" + printable(lock_key) + "\" is no longer held");
 }
 
-/// Returns whether a script may have run despite this error reply. Ours raise no errors themselves, but a proxy may be
-/// reporting that it has lost the real reply.
+/// Returns whether a script may have run despite this error reply. The library's scripts raise no errors themselves,
+/// but a reply without a known error code may come from a proxy that has lost the real reply.
 [[nodiscard]] inline bool may_follow_execution(std::string_view error_text) noexcept {
     return !code_of_first_word(error_text).has_value();
 }
@@ -54,7 +54,8 @@ inline void require_commands(const std::vector<command_words>& commands) {
 /// The KEYS and ARGV of a script that runs commands.
 class scripted_transaction {
 public:
-    /// Appends the keys of `commands` to `own_keys`, and each command to `own_arguments` after its number of words.
+    /// Builds KEYS from `own_keys` and the keys of `commands`. ARGV is `own_arguments`, followed by the word count and
+    /// the words of each command.
     /// @throws error with errc::invalid_argument for an unsupported command.
     scripted_transaction(const std::vector<command_words>& commands, std::vector<std::string> own_keys,
                          std::vector<std::string> own_arguments)
@@ -69,8 +70,9 @@ public:
         key_count_ = std::to_string(keys_.size());
     }
 
-    /// While a hash slot migrates, a command fails halfway through the script if an earlier one has emptied its key. If
-    /// that is possible, this declares a key that never exists, so that the Cluster replies TRYAGAIN instead.
+    /// While a hash slot migrates, a script fails halfway if one command deletes a key that a later command uses. If
+    /// any key occurs twice, this function therefore adds `absent_key`, which never exists, to KEYS. During a
+    /// migration, the Cluster then rejects the whole script with TRYAGAIN before any command has run.
     void guard_against_migration(std::string absent_key) {
         const std::set<std::string_view> distinct(keys_.begin(), keys_.end());
         if (distinct.size() == keys_.size()) return;
@@ -94,10 +96,11 @@ private:
     std::string key_count_;
 };
 
-/// Defines the Lua function that runs the commands from ARGV[at] on. It stops at the first error, which becomes the
-/// last of the replies, and also returns whether all commands have succeeded. If a replica rejects the first command,
-/// nothing has run, so READONLY replaces the replies and makes the client reconnect. Redis 6.2 puts a line number
-/// before that code.
+/// Defines the Lua function that runs the commands from ARGV[at] on, and returns their replies and whether all have
+/// succeeded. The function stops at the first error, which becomes the last reply.
+///
+/// If a replica rejects the first command, nothing has run, so the function returns the READONLY error itself instead
+/// of a list, which makes the client reconnect. The gsub removes the line number that Redis 6.2 puts before READONLY.
 inline constexpr std::string_view run_commands_function = R"lua(
 local function run_commands(at)
   local replies = {}
@@ -126,7 +129,8 @@ inline void require_all_succeeded(const reply& replies, const std::vector<comman
     const auto index = count - 1;
     const auto message = replies[index].text();
     const auto reason = classify_error_reply(message);
-    // A proxy cannot have caused this error, and a partly applied transaction must not invite a retry.
+    // Two kinds of temporary error become permanent here. errc::unavailable stands for a proxy's failure, but this
+    // error comes from inside the script. And after the first command, a retry would apply the earlier commands twice.
     const bool must_be_final = reason == errc::unavailable || (index > 0 && !is_permanent(reason));
     const error failure(must_be_final ? errc::server : reason,
                         "the command at index " + std::to_string(index) + " (" +
