@@ -1,5 +1,13 @@
 #pragma once
 
+// This directory renews leases in the background. A *lease* is the part of a lock's TTL on which its holder may rely.
+//
+// - guard_renewer.hpp implements renewing_guard. It extends the lease whenever a third of it has passed, retries an
+//   extension that fails, and reports a loss if the lease ends while the application still holds the guard.
+// - standby_threads.hpp provides the threads for that work, and reuses those whose guard has ended before its first
+//   renewal.
+// - lockable_state.hpp implements lockable, whose threads take turns to hold a renewing_guard.
+
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -25,7 +33,8 @@ public:
     [[nodiscard]] bool is_valid(std::chrono::nanoseconds now) noexcept {
         auto end = end_.load();
         while (end <= now) {
-            const bool has_ended = end_.compare_exchange_weak(end, ended);  // Fails if it has just been extended.
+            // The exchange fails if another thread has just extended the lease. The loop then checks the new end.
+            const bool has_ended = end_.compare_exchange_weak(end, ended);
             if (has_ended) return false;
         }
         return true;
@@ -34,7 +43,8 @@ public:
     /// Changes the end, unless the lease has ended.
     void update(std::chrono::nanoseconds new_end, std::chrono::nanoseconds now) noexcept {
         auto end = end_.load();
-        if (end > now) end_.compare_exchange_strong(end, new_end);  // Fails if it has just ended.
+        // The exchange fails if another thread has just marked the lease as ended.
+        if (end > now) end_.compare_exchange_strong(end, new_end);
     }
 
     void give_up() noexcept { end_ = ended; }
@@ -46,12 +56,18 @@ private:
     std::atomic<std::chrono::nanoseconds> end_;
 };
 
-/// A guard and the thread that extends it, which takes turns with the application's calls. That thread may hang in a
-/// request, so on_lost is called by a second one, the watcher, which only waits for the end of the lease.
-/// Both stand by until the first renewal is due, so that a shorter hold can leave them to the next guard.
+/// Owns a guard, and keeps its lease alive with up to two threads:
+///
+/// - The *renewal thread* extends the lease. It shares the guard with the application's calls under a mutex.
+/// - The *watcher* exists only if there is an on_lost callback. It waits for the end of the lease and calls on_lost,
+///   which the renewal thread could not do in time while it hangs in a request.
+///
+/// Both threads sleep in standby_threads until the first renewal is due, so that a guard which is released earlier can
+/// leave them to the next guard.
 class guard_renewer {
 public:
-    /// Takes over `held`, which must not be empty, unless it throws errc::invalid_argument. See renewal_options.
+    /// Takes over `held`, which must not be empty. If the constructor throws errc::invalid_argument, `held` is left
+    /// unchanged. renewal_options describes the other parameters.
     guard_renewer(guard& held, milliseconds max_hold, std::function<void(const error&)> on_lost);
 
     ~guard_renewer() { give_up(); }
@@ -59,11 +75,11 @@ public:
     /// Throws errc::invalid_argument unless a thread may renew a lease on this primitive's connection.
     static void require_thread_safe(const holder_store& store);
 
-    /// Returns true in a forked child, which has no thread and may have inherited a locked mutex. It must call only the
-    /// const functions, and must not destroy this object.
+    /// Returns true in a forked child, which has neither of the threads and may have inherited a locked mutex. The
+    /// child must call only the const functions, and must not destroy this object.
     [[nodiscard]] bool is_inherited() const noexcept { return process_ != os::cached_process_id(); }
 
-    /// Returns the guard for reading what no renewal changes, such as its owner token.
+    /// Returns the guard without locking the mutex. Read only what a renewal never changes, such as the owner token.
     [[nodiscard]] const guard& held() const noexcept { return held_; }
 
     /// Returns the rest of the lease, which is zero once it has ended. Never blocks.
@@ -79,8 +95,8 @@ public:
         renew();
     }
 
-    /// Runs a transaction between two renewals. It makes one that is due itself, because calls in a tight loop could
-    /// keep the thread from getting the mutex.
+    /// Runs a transaction between two renewals. If a renewal is due, this call performs it first, because transactions
+    /// in a tight loop could keep the renewal thread from getting the mutex.
     reply transaction(const command_list& commands) {
         const turn exclusive{*this};
         renew_if_due();
@@ -88,7 +104,8 @@ public:
         return write(&guard::transaction, commands);
     }
 
-    /// Commits between two renewals. Meanwhile the lease counts as ended, because the server may have released it.
+    /// Commits between two renewals. While the commit is in flight, time_left() is zero, because the server may already
+    /// have released the lock.
     reply commit(const command_list& commands) {
         auto result = commit_in_turn(commands);
         events_.on_release(*store_, held_.is_released() ? release_result::released : release_result::unknown);
@@ -98,8 +115,8 @@ public:
     /// Lets the lease run out, as after max_hold. Never blocks. commit() must not be called afterward.
     void stop_renewing() noexcept { change_phase(phase::renewing, phase::running_out); }
 
-    /// Ends the lease and waits for the threads that have started. Returns the guard, which the caller then has to
-    /// itself.
+    /// Ends the lease locally, without releasing the lock, and waits for the threads if they have started their work.
+    /// Returns the guard, which no other thread uses from then on.
     guard& give_up() noexcept;
 
 private:
@@ -108,7 +125,7 @@ private:
         renewing,
         running_out,  // After stop_renewing().
         committing,   // Returns to `renewing` if the commit fails.
-        given_up,     // After a commit, or a give_up() within the lease. This phase is final.
+        given_up,     // After a commit, or a give_up() while the lease was valid. This phase is final.
     };
 
     void change_phase(phase from, phase to) noexcept { phase_.compare_exchange_strong(from, to); }
@@ -118,7 +135,8 @@ private:
         return current == phase::renewing || current == phase::running_out;
     }
 
-    // Exclusive access to the guard, whose state is published afterward.
+    // Gives one call of the application exclusive access to the guard. The call may extend or end the lease, so the
+    // destructor copies the guard's lease to `lease_` and wakes the threads.
     struct turn {
         explicit turn(guard_renewer& shared) : self(shared), lock(shared.mutex_) {}
         ~turn() {
@@ -138,12 +156,14 @@ private:
 
     void publish() noexcept { lease_.update(end_of(held_), os::time_with_suspensions()); }
 
-    // Keeps the guard false after a renewal that was answered too late has revived it.
+    // If a renewal is answered after the published lease has ended, `held_` becomes valid again. The application may
+    // already have seen the loss, so this function makes `held_` false to match.
     void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
 
     void expire_guard_if_ended() noexcept {
         const bool has_ended = time_left().count() == 0;
-        if (has_ended && phase_ != phase::given_up) expire_guard();  // give_up() ends a valid lease too.
+        // After a commit or a timely give_up(), no time is left either, but the lease has not been lost.
+        if (has_ended && phase_ != phase::given_up) expire_guard();
     }
 
     [[nodiscard]] std::chrono::nanoseconds time_until_renewal() const noexcept {
@@ -180,7 +200,9 @@ private:
     mutable published_lease lease_;
     std::atomic<phase> phase_;
 
-    hold_reporter events_;  // Taken from the guard until give_up(), because that would report with the mutex held.
+    // The guard's event reporter, which is kept here until give_up(). Otherwise, the guard would call the application's
+    // event handler while `mutex_` is held.
+    hold_reporter events_;
 
     std::mutex mutex_;
     std::condition_variable changed_;

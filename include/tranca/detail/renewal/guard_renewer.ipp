@@ -33,7 +33,9 @@ TRANCA_INLINE guard_renewer::guard_renewer(guard& held, milliseconds max_hold,
 }
 
 TRANCA_INLINE void guard_renewer::reserve_threads() try {
-    const os::signal_mask signals_of_creator;  // The application's code may want to raise a signal.
+    // The threads start with signals blocked. They adopt the signal mask of the guard's creator before they run a
+    // callback, because the application's code may want to raise a signal.
+    const os::signal_mask signals_of_creator;
     const auto priority = os::priority_of_this_thread();
     const auto first_renewal = clock::now() + time_until_renewal();
     thread_ = store_->renewal_threads().reserve(first_renewal, priority, [this, signals_of_creator] {
@@ -55,7 +57,8 @@ TRANCA_INLINE void guard_renewer::reserve_threads() try {
     throw;
 }
 
-// A loss that the application's call has found must be reported now, rather than when the first renewal is due.
+// The threads sleep until the first renewal is due. If a call of the application finds the lease lost before then, they
+// have to start now, so that the loss is reported without delay.
 TRANCA_INLINE void guard_renewer::end_standby_if_lost() noexcept {
     if (phase_ == phase::given_up || lease_.is_valid(os::time_with_suspensions())) return;
     if (thread_) store_->renewal_threads().start_now(*thread_);
@@ -69,7 +72,8 @@ TRANCA_INLINE void guard_renewer::require_thread_safe(const holder_store& store)
 
 TRANCA_INLINE guard& guard_renewer::give_up() noexcept {
     const bool was_valid = lease_.is_valid(os::time_with_suspensions());
-    if (was_valid) phase_ = phase::given_up;  // The watcher must see this before it sees the end of the lease.
+    // The phase must change before the lease ends, because the watcher would otherwise take that end for a loss.
+    if (was_valid) phase_ = phase::given_up;
     lease_.give_up();
     wake_watcher();
     {
@@ -101,7 +105,8 @@ TRANCA_INLINE void guard_renewer::renew_if_due() noexcept {
     try {
         renew();
     } catch (...) {
-        // The lease runs on, and the application learns of a lasting failure when it ends.
+        // The current lease stays valid, and the renewal thread retries. If no retry succeeds, the application learns
+        // of the failure when the lease ends.
     }
 }
 
@@ -127,7 +132,9 @@ TRANCA_INLINE reply guard_renewer::commit_in_turn(const command_list& commands) 
         phase_ = phase::given_up;
         return result;
     } catch (...) {
-        publish();  // A lease that the failure has ended must not look valid for a moment.
+        // The failure may have ended the lease. Publish that before the phase changes back, because other threads would
+        // otherwise see a valid lease for a moment.
+        publish();
         change_phase(phase::committing, phase::renewing);
         throw;
     }
@@ -142,7 +149,8 @@ TRANCA_INLINE reply guard_renewer::write(reply (guard::*operation)(const command
     }
 }
 
-// What happens after the end of the lease is a consequence of the loss.
+// Records the failure that describe_loss() will give as the reason. Once the lease has ended, the reason stays fixed,
+// because later failures are consequences of the loss.
 TRANCA_INLINE void guard_renewer::set_cause(std::optional<error> failure) noexcept {
     const std::lock_guard lock{watcher_mutex_};
     if (lease_.is_valid(os::time_with_suspensions())) cause_ = std::move(failure);
@@ -153,7 +161,8 @@ TRANCA_INLINE void guard_renewer::wake_watcher() noexcept {
     may_have_ended_.notify_one();
 }
 
-// A commit that is under way at the end of the lease may still succeed, so its outcome decides.
+// Blocks until the lease ends, and returns true if it was lost rather than given up. If a commit is in flight at that
+// moment, the watcher waits for its outcome, because a commit that succeeds is not a loss.
 TRANCA_INLINE bool guard_renewer::wait_for_loss() {
     std::unique_lock lock{watcher_mutex_};
     while (lease_.is_valid(os::time_with_suspensions()))
@@ -172,13 +181,14 @@ TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
     return lease_lost{text + ": " + (is_failed_request ? cause_->what() : cause_->text())};
 }
 
-// This call and the next may destroy this object.
+// report_loss() and call_on_lost() run the application's callbacks, which may destroy the renewing_guard and with it
+// this object. Both therefore keep what the callback needs in local variables, and use no member afterward.
 TRANCA_INLINE void guard_renewer::report_loss() noexcept {
     try {
         const auto store = store_;
         events_.on_loss(*store, describe_loss().text());
     } catch (...) {
-        // Without memory, only the release is reported.
+        // There is no memory for the message, so the lease_lost event is skipped. The release is still reported.
     }
 }
 
@@ -187,7 +197,7 @@ TRANCA_INLINE void guard_renewer::call_on_lost() noexcept {
         const auto on_lost = std::move(on_lost_);
         on_lost(describe_loss());
     } catch (...) {
-        // Nobody on this thread could handle it.
+        // The exception is dropped, because the watcher thread has no caller that could handle it.
     }
 }
 

@@ -14,17 +14,19 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The lock of a lockable, and the threads that take turns on it. This does the work of a std::timed_mutex, which
-/// cannot tell require() who its owner is. All members are thread-safe.
+/// The state of a lockable: its distributed lock, and the local threads that take turns on it. A thread's *turn* lasts
+/// from the start of its acquire until it unlocks or the acquire fails. A std::timed_mutex could serialize the turns
+/// too, but could not tell require() which thread owns it. All members are thread-safe.
 class lockable_state {
 public:
     /// Throws errc::invalid_argument if a renewing_guard cannot use the lock's connection.
     explicit lockable_state(std::unique_ptr<const acquirable> lock);
 
-    /// Deletes the state of `adapter`, or leaks it if other threads use it or, during exit(), may still do so.
+    /// Deletes `state` when its lockable, whose address is `adapter`, is destroyed. The state is leaked instead if
+    /// other threads are using it, or if exit() may be running, because other threads keep going during exit().
     static void dispose(lockable_state* state, const void* adapter) noexcept;
 
-    /// The wait for a turn counts as part of the acquire in its events.
+    /// Waits for this thread's turn, and then acquires the lock. Events report both waits together as one acquire.
     [[nodiscard]] bool try_lock_until(const wait_limit& limit);
 
     /// Releases the lock if it is held, and lets the next thread take its turn.
@@ -39,8 +41,9 @@ private:
         std::thread::id owner;  // The thread that holds the lock or is acquiring it.
         renewing_guard held;
         clock::time_point held_since;
-        clock::time_point gap_end;  // Until then, the next thread leaves the lock to other processes.
-        bool is_disposed = false;   // Leases are then left to expire.
+        // The next thread delays its acquire until this time, so that other processes can find the lock free.
+        clock::time_point gap_end;
+        bool is_disposed = false;  // Set by dispose(). From then on, leases are not renewed and so expire.
     };
 
     /// Waits in FIFO order until no other thread has its turn, and returns false after the timeout.

@@ -21,9 +21,11 @@ TRANCA_INLINE lockable_state::lockable_state(std::unique_ptr<const acquirable> l
     os::watch_for_exit();
 }
 
-// If this thread holds the lock, its turn does not end, so that no waiter starts to work during exit().
+// If the calling thread holds the lock, the lock is released, but the thread keeps its turn. Otherwise, a waiting
+// thread would enter its critical section during exit().
 TRANCA_INLINE void lockable_state::dispose(lockable_state* state, const void* adapter) noexcept {
-    const bool may_be_exiting = os::may_be_destroyed_by_exit(adapter);  // Takes the loader's lock, so not under ours.
+    // This check may take the lock of the dynamic loader, so it must come before `shared.mutex` is locked.
+    const bool may_be_exiting = os::may_be_destroyed_by_exit(adapter);
     auto& shared = state->turns_.get();
     renewing_guard own_hold;
     std::unique_lock lock{shared.mutex};
@@ -68,7 +70,8 @@ TRANCA_INLINE bool lockable_state::take_turn(milliseconds timeout) {
     const auto deadline = deadline_after(std::clamp(timeout, milliseconds::zero(), longest_duration));
     const auto is_free = [&] { return shared.owner == std::thread::id{}; };
     std::unique_lock lock{shared.mutex};
-    // A single attempt ignores the order, because std::scoped_lock would otherwise keep failing while anyone waits.
+    // A call that cannot wait, such as try_lock(), bypasses the FIFO order. Otherwise, std::scoped_lock, which uses
+    // try_lock() for all but one of its locks, would keep failing as long as any thread waits.
     const bool is_single_attempt = timeout <= milliseconds::zero();
     const bool has_turn =
         is_single_attempt ? is_free() : shared.ended.wait_for(lock, (std::min)(timeout, longest_duration), is_free);

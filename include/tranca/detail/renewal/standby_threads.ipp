@@ -13,15 +13,19 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-// A spare thread that has ended by itself is joined by the next one, by the end of any connection, or at exit. If it
-// were detached, dlclose() could unload its last instructions. If only its own connection joined it, ThreadSanitizer
-// would report a leak in every program that never destroys its connection.
+// The spare thread that has most recently exited because no guard reserved it, and that still has to be joined. The
+// join happens when the next spare exits, when any connection calls end_spares(), or at process exit.
+//
+// If the thread were detached, dlclose() could unload the code that it is still running. If only its own connection
+// joined it, ThreadSanitizer would report a thread leak in every program that never destroys its connection.
 inline std::atomic<standby_thread*> last_ended_spare{nullptr};
 
 inline void join_and_delete(standby_thread* ended) noexcept {
     if (ended == nullptr) return;
     const bool is_inherited = ended->process != os::cached_process_id();
-    const bool is_caller = ended->thread.get_id() == std::this_thread::get_id();  // The last thread calls exit().
+    // If the main thread has ended with pthread_exit(), a spare can be the last thread of the process. That spare then
+    // runs exit(), and must not join itself.
+    const bool is_caller = ended->thread.get_id() == std::this_thread::get_id();
     if (is_inherited || is_caller) {
         static std::atomic<standby_thread*> leaked{nullptr};  // Keeps leak detectors quiet.
         leaked = ended;
@@ -43,7 +47,7 @@ TRANCA_INLINE standby_threads::reservation standby_threads::reserve(clock::time_
         set_due(*reserved, due);
         return reserved;
     }
-    spares_.reserve(max_spares_);  // So that call_off() cannot fail.
+    spares_.reserve(max_spares_);  // Allocates now, because call_off() must not throw.
     lock.unlock();
 
     static const scope_exit at_exit{[] { join_and_delete(last_ended_spare.exchange(nullptr)); }};
@@ -68,7 +72,8 @@ TRANCA_INLINE void standby_threads::call_off(reservation reserved) noexcept {
         return finish(std::move(reserved));
     }
     reserved->work = nullptr;
-    // If the thread slept beyond a renewal that is due sooner, the next guard with the same TTL would have to wake it.
+    // The spare does not sleep past the time of the canceled renewal. The next guard with the same TTL has its first
+    // renewal after that time, and so can reserve the thread without waking it.
     set_due(*reserved, (std::min)(reserved->due, clock::now() + longest_idle_time));
     spares_.push_back(std::move(reserved));
 }
@@ -106,12 +111,14 @@ TRANCA_INLINE void standby_threads::run(standby_thread& self) {
     }
 
     self.has_started = true;
-    const auto work = std::move(self.work);  // The work may destroy its guard, and with that `self` and this object.
+    // The work is moved to the stack because it may destroy its guard, and thereby `self` and this object.
+    const auto work = std::move(self.work);
     lock.unlock();
     if (work) work();
 }
 
-// A later time needs no wake-up, because the thread then finds that it has woken too early.
+// The thread is woken only if `due` is earlier than its planned wake-up. Otherwise, it wakes as planned, finds the new
+// time, and goes back to sleep.
 TRANCA_INLINE void standby_threads::set_due(standby_thread& sleeper, clock::time_point due) noexcept {
     sleeper.due = due;
     if (due < sleeper.wakes_at) sleeper.changed.notify_one();
