@@ -4,8 +4,11 @@
 //
 // A pipeline has three parts, in this order:
 //
-// 1. Releases that have failed earlier, because each of their keys would cost a lock this master's vote for a TTL.
-// 2. Restores, which are repeated for a while if they meet the key of a waiter that has not withdrawn its claim yet.
+// 1. Releases that have failed earlier. They are repeated because a leftover key makes this master vote against every
+//    claim of that lock until the TTL ends.
+// 2. *Restores*, which set a holder's key on this master if it is missing after a successful extension. If the key has
+//    another owner, that may be a waiter who has lost its vote and is about to withdraw, so the restore is sent up to
+//    16 times. Releasing the lock cancels its restore.
 // 3. All other requests, in the order of their arrival.
 
 #include <algorithm>
@@ -31,7 +34,7 @@ public:
     /// What the master has done with the last pipeline.
     enum class health {
         accepting,
-        rejecting,  ///< It has answered a release with a temporary error, such as MISCONF or READONLY.
+        rejecting,  ///< The master has answered a release with a temporary error, such as MISCONF or READONLY.
         silent,
     };
 
@@ -43,16 +46,20 @@ public:
             restores_[request.owner] = {next};
             return;
         }
-        if (request.kind == request_kind::query)  // Otherwise, they would pile up for a silent master.
+        // Nobody waits for a query once a majority has answered it. Such queries are dropped, because they would
+        // otherwise pile up while this master is silent.
+        if (request.kind == request_kind::query)
             drop_queued([](const ballot& each) {
                 return each.request.kind == request_kind::query && each.result.is_answered();
             });
         if (request.kind == request_kind::release) restores_.erase(request.owner);
         if (request.kind == request_kind::release && is_queued(request_kind::claim, request.owner)) {
-            // The two cancel out, so the queue of a silent master has only the current locks.
+            // The claim has not been sent yet, so there is no key to release. Dropping all requests of this owner
+            // limits the queue of a silent master to the locks that are still in use.
             drop_queued([&](const ballot& each) { return each.request.owner == request.owner; });
             next->record(master_, vote::no);
-            // On an empty queue it is sent anyway, because only a request finds out that the master has recovered.
+            // If nothing else is queued, the release is sent anyway, because only a request can find out that the
+            // master has recovered.
             if (!queue_.empty()) return;
         }
         if (queue_.size() >= max_queued) return next->record(master_, vote::failed);
@@ -70,19 +77,23 @@ public:
         return (std::max)(rest_end_, first_restore);
     }
 
-    /// Removes the next pipeline, which may be empty. If this throws, no request is lost.
+    /// Returns the requests of the next pipeline, possibly none, and dequeues them. If this throws, no request is lost.
     [[nodiscard]] ballots take_pipeline(clock::time_point now) {
-        // A master that has just failed will probably fail again, and might then run a claim after its release.
+        // Drop the claims that were queued before this master's last rest ended, if the other masters have already
+        // granted them. A master that has just failed will probably fail again, and a claim that times out might run
+        // after its own release and leave a key behind.
         drop_queued([&](const ballot& each) {
             return each.request.kind == request_kind::claim && each.start < rest_end_ && each.result.is_won();
         });
 
-        // A long backlog could take longer than the timeout, and would then fail again with every request.
+        // Limit the repeated releases. Otherwise, a long backlog could make this pipeline time out, and every later one
+        // too.
         const std::size_t max_repeated = health_ == health::rejecting ? 1 : 32;
         ballots pipeline;
         pipeline.reserve(max_repeated + restores_.size() + queue_.size());
         while (!failed_releases_.empty() && pipeline.size() < max_repeated) {
-            // If the holder is repeating this release too, the holder's request has to be the one that finds the key.
+            // If the holder has queued the same release again, skip the old copy. The old copy would delete the key
+            // first, and the holder's request would then wrongly report that the lock was already gone.
             const auto& oldest = failed_releases_.front();
             if (!is_queued(request_kind::release, oldest->request.owner)) pipeline.push_back(oldest);
             failed_releases_.pop_front();
@@ -126,10 +137,12 @@ private:
         std::shared_ptr<ballot> request;
         clock::time_point due = (clock::time_point::min)();
         int sends_left = 16;
-        backoff pauses{milliseconds{2}, milliseconds{100}};  // The key of a far waiter stays for its whole round trip.
+        // The pauses grow, because a waiter with high latency needs a whole round trip to withdraw its key.
+        backoff pauses{milliseconds{2}, milliseconds{100}};
     };
 
-    // Without a rest, a master that is down or read-only would cost a new connection for each request.
+    // Starts a *rest*, a short time after a failure in which nothing is sent. Otherwise, a master that is down or
+    // read-only would cost a new connection for each request.
     void rest(health reason, clock::time_point now) noexcept {
         health_ = reason;
         rest_end_ = now + rest_after_failure;
@@ -143,7 +156,8 @@ private:
         return true;  // Without memory, the key is left to expire.
     }
 
-    // Ignores other requests, and a restore whose lock has meanwhile been released or extended again.
+    // Schedules a restore again if it has found another owner's key and has sends left, and otherwise forgets it. Does
+    // nothing if `sent` is not a restore, or if a release has canceled it or a newer restore has replaced it.
     void end_or_repeat_restore(const std::shared_ptr<ballot>& sent, bool has_met_other_key,
                                clock::time_point now) noexcept {
         const auto found = restores_.find(sent->request.owner);

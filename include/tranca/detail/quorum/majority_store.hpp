@@ -1,5 +1,24 @@
 #pragma once
 
+// This directory implements the voting behind locks/redlock.hpp. Each request goes to all masters, and each reply is a
+// vote. A request passes through these files:
+//
+// - majority_store.hpp extends and releases a lock. Acquiring, or *claiming*, is in locks/redlock.hpp.
+// - quorum_state.hpp posts a request to all masters, and waits for their votes.
+// - master_link.hpp is the thread, or *link*, that talks to one master.
+// - link_policy.hpp decides what a link sends next, and what it repeats.
+// - ballot.hpp turns the replies to one request into votes, and tally.hpp counts them.
+//
+// guard::extend() arrives at run_extension() below, which takes these steps:
+//
+// 1. Compute the new end of the *lease*, the part of the TTL on which the holder may rely, before sending anything.
+// 2. Ask every master to reset the key's TTL if the key still contains the holder's owner token.
+// 3. Wait until the vote is *won* (a majority says yes) or *denied* (so many say no that no majority can say yes). If
+//    failed masters prevent both, the vote is *undecided*: with_one_retry() may start over once, and otherwise the call
+//    throws and the old lease stays valid.
+// 4. If the vote is denied, or is won only after the old lease has ended, report the lock as lost.
+// 5. Otherwise, return the new end. In the background, *restore* the key on the masters that lack it.
+
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,7 +31,9 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Calls `operation` a second time if its requests were lost, as they are on connections that a gateway has dropped.
+/// Calls `operation`, and calls it once more after a temporary failure that is in doubt, meaning that the requests may
+/// have run. That happens when a gateway has dropped the connections. If the retry fails too, its error is always in
+/// doubt, because the first call may have taken effect.
 template <class Operation>
 auto with_one_retry(const Operation& operation) {
     try {
@@ -27,7 +48,7 @@ auto with_one_retry(const Operation& operation) {
     }
 }
 
-/// The key of a px_lock on each master of a quorum.
+/// Extends and releases a redlock, which has the same string key as a px_lock on each master of a quorum.
 class majority_store final : public holder_store {
 public:
     majority_store(const std::shared_ptr<quorum_state>& shared, std::string_view name, const lock_options& options)
@@ -38,13 +59,15 @@ public:
         return {request_kind::release, owner, {"EVAL", check_and_delete, 1, key, owner}};
     }
 
-    /// Returns whether the first majority to answer has no key at all. Returns false if no majority answers.
+    /// Returns true if the key is absent on a majority, judging only by the first majority to answer. Returns false if
+    /// no majority answers.
     [[nodiscard]] bool is_free() const {
         return masters.ask({request_kind::query, {}, {"EVAL", "return not redis.call('GET', KEYS[1])", 1, key}})
             .is_won();
     }
 
-    /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request.
+    /// Throws if the ACL user could acquire a lock but never release it. The check releases an owner token that holds
+    /// nothing, and is skipped once it has succeeded for this quorum.
     void check_permissions() const try {
         if (masters.has_checked_permissions) return;
         run_release(new_owner_token());
@@ -66,9 +89,12 @@ public:
     quorum_state& masters;
 
 private:
-    // Sets the holder's key on the masters that have not confirmed an extension, because a rolling restart would
-    // otherwise wear its majority down. Only a won extension allows that. After an undecided one, it could revive a
-    // lock that someone else has held in between.
+    // Sets the holder's key, if it is absent, on the masters that have not voted yes to `extension`, without waiting
+    // for them. Otherwise, a rolling restart would remove the key from one master after another until the majority is
+    // gone.
+    //
+    // The extension must have been won, which proves that the lock is still held. After an undecided vote, restoring
+    // the key could revive a lock that another client has held in between.
     void restore_key(const std::string& owner, const tally& extension) const {
         constexpr std::string_view set_if_absent = R"lua(
 redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
@@ -77,8 +103,12 @@ return redis.call('GET', KEYS[1]) == ARGV[1]
         masters.tell_others(extension, {request_kind::restore, owner, {"EVAL", set_if_absent, 1, key, owner, ttl_ms}});
     }
 
-    // An extension counts only before the old lease ends. After that, a delayed claim could confirm it on a master
-    // that another holder has had in between. A detached token must have a tenth of its TTL left, as redlock says.
+    // Returns the new end of the lease, or the current time if the lock is lost. The steps are at the top of this file.
+    //
+    // The vote must be won before the old lease ends. After that, another client may have held the lock, and a master
+    // could still vote yes because our original claim has reached it late and set the key. For a token from
+    // guard::detach(), `old_end` is unknown, so the deadline is a tenth of the TTL from now. redlock requires the
+    // application to extend such a token while that much is left.
     std::chrono::nanoseconds run_extension(const std::string& owner,
                                            std::optional<std::chrono::nanoseconds> old_end) const override {
         const auto deadline = old_end.value_or(os::time_with_suspensions() + std::chrono::nanoseconds{ttl()} / 10);
@@ -94,7 +124,8 @@ return redis.call('GET', KEYS[1]) == ARGV[1]
         });
     }
 
-    // One of the holder's masters may have died, so the lock counts as found unless the votes rule that out.
+    // A release needs answers from a majority, but not a majority of yes votes, because a master that had the key may
+    // have died. The lock therefore counts as having been ours unless the vote is denied.
     release_outcome run_release(const std::string& owner) const override {
         int requests = 0;
         const auto votes = with_one_retry([&] {

@@ -17,8 +17,9 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The thread that sends the pipelines of a link_policy to one master, one at a time. A release therefore follows its
-/// claim however far this master lags, unless the claim times out. All members but the destructor require the mutex.
+/// The thread that talks to one master. It sends the pipelines that its link_policy composes, one at a time, so that a
+/// release runs after its claim however far this master lags, unless the claim has timed out. The caller of any member
+/// but the destructor must hold the mutex that was passed to the constructor.
 class master_link {
 public:
     master_link(session& redis, std::size_t index, std::mutex& mutex)
@@ -29,8 +30,8 @@ public:
 
     ~master_link() { thread_.join(); }
 
-    /// Ends the thread once it has sent the queue, or a pipeline has failed. The queue includes the releases that their
-    /// callers have not waited for.
+    /// Tells the thread to exit once it has sent all queued requests, or a pipeline has failed. The queue still
+    /// matters, because it may contain releases whose callers returned as soon as the faster masters had answered.
     void close() noexcept {
         is_closing_ = true;
         has_work_.notify_one();
@@ -41,7 +42,8 @@ public:
         has_work_.notify_one();
     }
 
-    /// Returns when the first pipeline since the last accepted one was sent, or a time in the future if there is none.
+    /// Returns since when this master has been silent or rejecting, which is the start of the first pipeline after the
+    /// last accepted one. A pipeline in flight counts too. If there is no such pipeline, returns the maximum time.
     [[nodiscard]] clock::time_point failing_since() const noexcept { return failing_since_; }
 
     /// Returns how long the last accepted pipeline has taken, or the largest duration if there has been none.
@@ -55,7 +57,8 @@ private:
             const auto due = policy_.next_send();
             if (!due) return;
             if (clock::now() < *due) {
-                if (is_closing_ && policy_.is_accepting()) return;  // Only the repeats of restores are left.
+                // If the master is healthy, only a repeated restore can be due later, and closing does not wait for it.
+                if (is_closing_ && policy_.is_accepting()) return;
                 has_work_.wait_until(lock, *due);
                 continue;
             }
@@ -76,7 +79,8 @@ private:
         } catch (const error& failure) {
             policy_.on_silence(sent, failure, clock::now());
         } catch (...) {
-            policy_.on_silence(sent, std::nullopt, clock::now());  // Without memory, the votes fail without an error.
+            // Probably out of memory, so the votes are recorded as failed without an error object.
+            policy_.on_silence(sent, std::nullopt, clock::now());
         }
         if (!policy_.is_accepting()) return;
         failing_since_ = (clock::time_point::max)();

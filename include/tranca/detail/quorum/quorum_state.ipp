@@ -27,8 +27,9 @@ struct quorum_state::links {
         throw error(errc::no_resources, failure.what());
     }
 
-    // Returns since when all masters that have not voted have been silent or rejecting. That may be long before this
-    // request, so a silent master does not delay every split vote.
+    // Returns the time since which all masters with a pending vote have been silent or rejecting, and at the latest the
+    // start of the request. The wait for their votes counts from this time, so that a master which has long been silent
+    // does not delay every vote on which the other masters disagree.
     [[nodiscard]] clock::time_point failing_since(const ballot& sent) const noexcept {
         auto latest = (clock::time_point::min)();
         for (std::size_t i = 0; i < all.size(); ++i)
@@ -36,7 +37,7 @@ struct quorum_state::links {
         return (std::min)(latest, sent.start);
     }
 
-    // Returns the longest of the last round trips of the masters that have not voted, up to a limit.
+    // Returns the latest round-trip time of the slowest master whose vote is pending, capped at 250 ms.
     [[nodiscard]] clock::duration longest_round_trip(const ballot& sent) const noexcept {
         clock::duration longest{};
         for (std::size_t i = 0; i < all.size(); ++i)
@@ -44,8 +45,9 @@ struct quorum_state::links {
         return std::min<clock::duration>(longest, milliseconds{250});
     }
 
-    // A request can take two round trips, because it may have to wait for the pipeline ahead of it. The deadline is
-    // computed anew after each wait, because a master may have ended its silence.
+    // Gives the slower masters a limited time to decide a vote. The limit allows for two round trips, because the
+    // request may have to wait for the pipeline ahead of it. The deadline is recomputed after each wait, because a
+    // silent master may have begun to answer again.
     void wait_briefly_for_decision(ballot& sent, std::unique_lock<std::mutex>& lock) const {
         const auto patience = quorum_patience + 2 * (std::max)(clock::now() - sent.start, longest_round_trip(sent));
         while (!sent.is_decided()) {
@@ -55,7 +57,9 @@ struct quorum_state::links {
         }
     }
 
-    std::mutex mutex;  // One for all masters, so that the threads of a process never split a vote among themselves.
+    // All links share one mutex, so that every master gets the claims in the same order. The threads that use this
+    // quorum therefore never split a vote among themselves.
+    std::mutex mutex;
     std::deque<master_link> all;
 };
 
@@ -91,8 +95,9 @@ TRANCA_INLINE tally quorum_state::ask(quorum_request request) {
     sent->changed.wait(lock, [&] { return result.is_answered() || !result.may_be_answered(); });
     if (sent->request.kind == request_kind::query) return result;
 
-    // If the first majority disagrees, the slower masters decide. Only a holder waits for them until they time out,
-    // because its lease is at stake.
+    // If the first majority to answer is not unanimous, the slower masters decide. A request of a holder, such as an
+    // extension, waits for them until they time out, because the lease is at stake. Claims and releases wait only
+    // briefly.
     if (sent->request.kind == request_kind::upkeep) sent->changed.wait(lock, [&] { return sent->is_decided(); });
     else masters.wait_briefly_for_decision(*sent, lock);
     return result;

@@ -43,10 +43,11 @@ struct tally {
     [[nodiscard]] bool is_answered() const noexcept { return count(vote::yes) + count(vote::no) >= majority(); }
     [[nodiscard]] bool may_be_answered() const noexcept { return votes.size() - count(vote::failed) >= majority(); }
 
-    /// Returns whether the vote is lost even if all masters without an answer would have said yes.
+    /// Returns whether so many masters have voted no that even all the others together would not be a majority.
     [[nodiscard]] bool is_denied() const noexcept { return votes.size() - count(vote::no) < majority(); }
 
-    /// Returns whether the pending votes could still win the request, or show a holder that it has lost the lock.
+    /// Returns whether the pending votes are worth waiting for, because they could still make the request won or
+    /// denied. A claim waits only for a win, because it has failed in every other case.
     [[nodiscard]] bool needs_more_votes(request_kind kind) const noexcept {
         if (is_won() || is_denied()) return false;
         const bool may_be_won = count(vote::yes) + count(vote::pending) >= majority();
@@ -54,7 +55,8 @@ struct tally {
         return may_be_won || (kind != request_kind::claim && may_be_denied);
     }
 
-    /// Describes the failed masters. The error is temporary if one of their failures is, and likewise in doubt.
+    /// Returns an error that lists the failed masters. It is temporary if any of their failures is temporary, and in
+    /// doubt if any of them is in doubt.
     [[nodiscard]] error no_majority() const {
         auto text = "no majority, because " + std::to_string(count(vote::failed)) + " of " +
                     std::to_string(votes.size()) + " masters have failed";
@@ -70,9 +72,9 @@ struct tally {
     }
 
     std::vector<vote> votes;
-    std::vector<std::optional<error>> failures;  ///< A request that was dropped has failed without an error.
+    std::vector<std::optional<error>> failures;  ///< By master. Empty for a request that its link has dropped.
     std::uint64_t highest_fence = 0;             ///< The largest fencing token that a master has proposed.
-    bool has_other_owner = false;                ///< Whether a script has found the key of someone else.
+    bool has_other_owner = false;                ///< Whether any master has reported that the key has another owner.
 };
 
 }  // namespace detail
