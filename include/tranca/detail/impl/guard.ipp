@@ -33,7 +33,9 @@ TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_wor
     }
 }
 
-// The guard stays false unless the outcome is known, because a late script could overwrite the holder's next write.
+// The guard is made false before the script is sent, and gets its lease back only if the script has found the lock or
+// has certainly not run. If the outcome is in doubt, the holder must stop writing, because the script could still reach
+// the server and overwrite the holder's next write.
 TRANCA_INLINE std::optional<detail::commit_outcome> guard::send_transaction(const detail::prepared_transaction& send) {
     const auto lease_end = std::exchange(lease_.end, detail::os::time_with_suspensions());
     try {
@@ -46,12 +48,27 @@ TRANCA_INLINE std::optional<detail::commit_outcome> guard::send_transaction(cons
     }
 }
 
+// When a release fails, it takes the following path. File names are relative to detail/.
+//
+// 1. The store may retry within this call, for example once after a lost connection. The rules are in
+//    recovery/recovery_policy.hpp. If the store gives up, it throws.
+// 2. postpone_release() passes the owner token to release_later() (leases/server_store.ipp), which adds the release to
+//    the connection's list in recovery/unconfirmed_releases.hpp. The caller gets release_result::unknown, and the event
+//    handler gets release_unknown.
+// 3. Once Redis has answered a later lock operation of the connection, recovery::repeat_releases()
+//    (recovery/recovery.ipp) resends the release. No background thread does so.
+// 4. The guard is false, but does not count as released, so another call or the destructor tries again too.
+// 5. If no attempt gets through, the lock remains until its TTL ends, or forever if it has none.
+//
+// A redlock uses neither `recovery` nor that list. Its store retries in quorum/majority_store.hpp, and the thread of
+// each master resends its own failed releases (quorum/link_policy.hpp).
 TRANCA_INLINE release_result guard::release() noexcept {
     if (is_released()) return release_result::not_held;
     const bool is_in_time = *this || lease_.state == lease_state::unconfirmed_in_time;
     lease_.end = std::chrono::nanoseconds::zero();
     try {
         auto outcome = store_->release(lease_.owner);
+        // If an earlier call has failed, its request may have deleted the key, so a missing key proves no loss.
         if (lease_.state != lease_state::held) outcome.may_have_run_before = true;
         lease_.state = lease_state::released;
         const auto result = is_in_time ? outcome.in_time() : outcome.too_late();

@@ -19,11 +19,12 @@ struct recovery_state {
     std::atomic<bool> has_timed_out{false};
 };
 
-/// The layer between one operation and its session, which carries out what recovery_policy decides after a failure.
-/// Once Redis has answered a lock operation, it also repeats the releases that earlier failures have left unconfirmed.
+/// Runs the requests of one operation, such as an extension, and retries them as recovery_policy decides. Once Redis
+/// has answered a lock operation, this class also resends the connection's *unconfirmed releases*. Those are earlier
+/// releases that have failed, and the cleanups of failed claims that may have taken their lock.
 class recovery {
 public:
-    /// `key` is that of the lock, and empty for the application's commands. It must outlive this object.
+    /// `key` is the lock's key, or empty for a command of the application. The string must outlive this object.
     recovery(session& redis, recovery_state& shared, operation kind, std::string_view key = {}) noexcept
         : redis_(redis),
           shared_(shared),

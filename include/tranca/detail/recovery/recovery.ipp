@@ -32,7 +32,9 @@ TRANCA_INLINE bool recovery::on_failure(const error& failure) {
     return false;
 }
 
-// Adds what the last request cannot know: that an earlier one may have run, or why it has gone to the wrong server.
+// Rethrows the failure of the last request, with two additions where they apply. The error is in doubt if an earlier
+// request of this operation may have run. And if Sentinel or Cluster discovery has failed, a temporary error mentions
+// that too, because it may explain why the request went to the wrong server.
 TRANCA_INLINE void recovery::rethrow_with_context(const error& failure) const {
     const bool was_earlier_request_lost = outcome() == effect::in_doubt && !failure.in_doubt();
     const auto cause = failure.temporary() ? redis_.discovery_failure() : std::nullopt;
@@ -42,7 +44,8 @@ TRANCA_INLINE void recovery::rethrow_with_context(const error& failure) const {
     throw;
 }
 
-// This follows the caller's own request and stops at the first failure, so a dead server costs at most one timeout.
+// Resends unconfirmed releases on the caller's thread, and starts no more after a second. This runs only after Redis
+// has answered the caller's own request, and stops at the first failure, so a dead server costs at most one timeout.
 TRANCA_INLINE void recovery::repeat_releases() {
     auto& releases = shared_.releases.get();
     if (key_.empty() || releases.empty()) return;
@@ -53,8 +56,9 @@ TRANCA_INLINE void recovery::repeat_releases() {
         if (is_sweeping) releases.end_sweep(time_lost, os::time_with_suspensions());
     }};
 
-    // A caller that may not sweep still repeats the releases of its own key, because they may be the reason why its
-    // lock is busy. A sweep leaves out other shards, about which the caller's answer says nothing.
+    // A *sweep* resends the releases of all keys, except those known to be on another shard, because the answer to the
+    // caller shows only that its own shard is up. If another thread is sweeping or sweeps are paused, the caller still
+    // resends the releases of its own key, because they may be the reason why its lock is busy.
     key_filter is_wanted = [this](std::string_view key) { return key == key_; };
     if (is_sweeping) is_wanted = redis_.same_shard_as(key_);
     const auto deadline = os::time_with_suspensions() + milliseconds{1'000};
@@ -70,7 +74,8 @@ TRANCA_INLINE void recovery::repeat_releases() {
     }
 }
 
-// Returns false if the release is worth repeating. The caller's operation keeps its own result in any case.
+// Sends one release, and returns false if it has to be tried again later. A failure is not thrown, because it must not
+// change the result of the caller's own operation.
 TRANCA_INLINE bool recovery::send(const arguments& release) {
     try {
         const auto result = redis_.pipeline({words_of(release)}, as_release()).front();

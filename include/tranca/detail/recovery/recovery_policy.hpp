@@ -9,30 +9,33 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The ways in which an operation can be repeated.
+/// The kinds of operations, which differ in when a retry is safe. A *claim* is a request to acquire, and its *cleanup*
+/// is the release that follows a failed claim, in case that claim has taken the lock.
 enum class operation {
     repeatable,           ///< A release, an extension, a query, or a claim whose cleanup makes it harmless.
     claim_without_ttl,    ///< A claim that would hold its lock forever if it arrived after its cleanup.
     commit,               ///< Writes that must not be applied twice.
     application_command,  ///< A command that is repeated only during a slot migration.
-    application_script,   ///< Is never repeated, because it may return TRYAGAIN itself after it has written.
+    application_script,   ///< Never repeated, because a script may return TRYAGAIN after it has already written.
 };
 
-/// The retries of one operation, which hide a stale connection but not an outage.
+/// Decides the retries of one operation. A single retry hides a stale connection from the application, whereas an
+/// outage is reported. Only TRYAGAIN, which a Cluster returns during a slot migration, is retried more often.
 class recovery_policy {
 public:
     enum class step {
         give_up,
-        reconnect,  ///< Repeat at once. The other connections are probably stale too.
+        reconnect,  ///< Discard the pooled connections, which are probably stale too, and repeat at once.
         repeat,     ///< Repeat at once.
         pause,      ///< Repeat after a short pause.
     };
 
-    /// @param has_timed_out Whether the previous operation timed out, which makes another timeout the server's fault.
+    /// @param has_timed_out Whether the previous operation timed out. A first timeout is retried, because only that
+    ///     socket may be dead. Another timeout points to the server, and is not retried.
     recovery_policy(operation kind, bool can_reconnect, bool has_timed_out) noexcept
         : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
 
-    /// Returns the step after a failure, `elapsed` after the start of the operation.
+    /// Returns what to do after a failure. `elapsed` is the time since the start of the operation.
     [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
         const auto reason = failure.reason();
         if (failure.in_doubt()) outcome_ = effect::in_doubt;
@@ -54,7 +57,7 @@ public:
     /// Returns whether any of the failed requests may have taken effect.
     [[nodiscard]] effect outcome() const noexcept { return outcome_; }
 
-    /// Returns whether a request has timed out, so that it may reach the server even after those that have followed it.
+    /// Returns whether a request has timed out in doubt. Such a request may still run, even after later requests.
     [[nodiscard]] bool may_run_later() const noexcept { return may_run_later_; }
 
 private:
