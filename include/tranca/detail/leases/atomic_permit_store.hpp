@@ -18,7 +18,8 @@ public:
                         const atomic_semaphore_options& options)
         : semaphore_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}), limit_(limit) {}
 
-    // The script reads first, because during a slot migration it cannot access a key that it has just emptied.
+    // The script does all its reads before ZREM. Removing the last permit deletes the key, and during a slot migration
+    // a script cannot access a key that no longer exists.
     arguments release_command(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
 local owner = ARGV[1]

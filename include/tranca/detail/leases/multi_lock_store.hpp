@@ -23,14 +23,15 @@ namespace detail {
     return names;
 }
 
-/// The string keys of a multi_lock, which all hold the same owner token. These scripts read them with pcall, so that a
-/// key of another type counts as someone else's and does not keep the others from being released.
+/// The string keys of a multi_lock, which all hold the same owner token. The scripts read the keys with pcall, so that
+/// a key of the wrong type counts as having another owner. An error would keep the remaining keys from being released.
 class multi_lock_store final : public server_store {
 public:
     multi_lock_store(const connection& server, const std::vector<std::string>& names, const lock_options& options)
         : server_store(server, keys_for(options.prefix, names), lease_terms{options.ttl, options.margin}) {}
 
-    // Deletes the keys that are still ours, and returns the worst result that check_and_delete would have for any key.
+    // The script deletes the keys that still contain `owner`. It returns -1 if any key has another owner, otherwise 0
+    // if any key is missing, and otherwise 1.
     arguments release_command(const std::string& owner) const override {
         constexpr std::string_view check_and_delete_each = R"lua(
 local result = 1

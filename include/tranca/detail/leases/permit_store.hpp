@@ -20,7 +20,7 @@ public:
     [[nodiscard]] std::string one_ttl_ago() const { return score(ttl_); }
 
 private:
-    // The exponent avoids a decimal point, which would depend on the locale.
+    // Formats the time `age` ago as "<microseconds>e-6", because a decimal point would depend on the locale.
     [[nodiscard]] std::string score(milliseconds age) const {
         const auto time = read_ ? read_() : std::chrono::system_clock::now();
         return std::to_string((std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()) - age).count()) +
@@ -31,7 +31,8 @@ private:
     milliseconds ttl_;
 };
 
-/// A sorted set of owner tokens that are scored by their last refresh, as the book's three semaphores use.
+/// The sorted set of a clock_semaphore, fair_semaphore or guarded_semaphore. Each owner token is scored by the time of
+/// its last refresh.
 class permit_store final : public semaphore_store {
 public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
@@ -60,8 +61,8 @@ return 1
     }
 
     // Follows listing 6.16, except that a lost or expired permit is never restored, and a delayed request never lowers
-    // the score. The ZREM removes nothing, but a server that is out of memory accepts ZADD only after the script's
-    // first write.
+    // the score. The ZREM removes nothing. It is there because a server that is out of memory accepts ZADD only from a
+    // script that has already run a write command.
     arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(
 local owner, now, one_ttl_ago = ARGV[1], ARGV[2], ARGV[3]

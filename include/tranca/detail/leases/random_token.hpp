@@ -16,7 +16,8 @@ namespace detail {
 
 inline constexpr std::size_t token_digits = 32;
 
-/// Returns 128 random bits as hexadecimal digits. It keeps no state, so a forked child never repeats its parent.
+/// Returns 128 random bits as hexadecimal digits. The bits come from the operating system on each call, so a forked
+/// child never generates the same tokens as its parent.
 [[nodiscard]] inline std::string random_token() {
     std::array<unsigned char, token_digits / 2> bytes{};
     if (const auto failure = os::fill_random(bytes.data(), bytes.size()))
@@ -31,7 +32,7 @@ inline constexpr std::size_t token_digits = 32;
 /// Returns "<random token>@<host>:<pid>", from which an operator can identify a holder.
 [[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + os::process_label(); }
 
-/// Replaces whatever could be the random part of an owner token.
+/// Replaces each run of 32 or more hexadecimal digits with "...", so that the text of an event reveals no owner token.
 [[nodiscard]] inline std::string without_tokens(std::string_view text) {
     std::string result;
     while (!text.empty()) {

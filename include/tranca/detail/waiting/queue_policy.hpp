@@ -2,9 +2,14 @@
 
 // Decides when each waiting thread of a connection makes its next attempt. Nothing here blocks or reads a clock.
 //
-// If every thread polled, a release would have to wait for a context behind all those polls. So the threads that wait
-// for the same thing form a FIFO queue. Its *front* is the first thread that is not in an attempt, and only the front
-// may start one. A queue only postpones or advances attempts, so it cannot affect mutual exclusion.
+// If every thread polled, a release would have to wait for a pooled hiredis context behind all those polls. So the
+// threads that wait for the same thing form a FIFO queue. Its *front* is the first thread that is not in an attempt,
+// and only the front may start an attempt before its deadline. A queue only postpones or advances attempts, so it
+// cannot affect mutual exclusion.
+//
+// A *vacancy* is an attempt that is expected to succeed, for example because this connection has just released the
+// lock. Any other attempt is a *poll*. A *ticket* is a place in the separate queue that a fifo_lock or read_write_lock
+// keeps on the server.
 
 #include <algorithm>
 #include <array>
@@ -32,25 +37,28 @@ public:
         explicit waiter(const wait_terms& wanted) noexcept : terms(wanted) {}
         virtual ~waiter() = default;
 
-        /// Tells the thread that its next attempt may be due earlier than it was told.
+        /// Wakes the thread, because its next attempt may be due before the time that attempt_or_postpone() returned.
         virtual void notify() noexcept = 0;
 
         const wait_terms terms;
         std::shared_ptr<queue> line;  ///< Null until the thread has joined.
         std::list<waiter*>::iterator position;
         clock::time_point next_poll;
-        std::optional<clock::time_point> front_since;    ///< When it first had its turn. Only it writes this.
-        std::optional<clock::time_point> attempt_start;  ///< Empty between attempts, and before it has joined.
+        /// When the thread first had its turn as the front. No other thread writes this member.
+        std::optional<clock::time_point> front_since;
+        /// When the current attempt began. Empty between attempts, and before the thread has joined a queue.
+        std::optional<clock::time_point> attempt_start;
         bool has_held_back = false;
     };
 
-    /// Joins without an attempt, and returns true, if Redis has only just answered the queue. Otherwise, a thread that
-    /// releases and acquires in a loop would starve the others. An older answer does not show that Redis is up, which a
-    /// new wait has to find out so that it can fail fast.
+    /// If a queue for the same terms has had an answer from Redis very recently, adds the thread to it without a first
+    /// attempt, and returns true. Without this rule, a thread that releases and acquires in a loop would starve the
+    /// queue. If the last answer is older, Redis may be down, so the thread makes its own attempt in order to fail
+    /// fast.
     [[nodiscard]] bool join_if_busy(waiter& self, clock::time_point now) {
         constexpr milliseconds recently{20};
         const auto line = find_queue(self.terms);
-        // While readers are being admitted, another one will probably get in too.
+        // While a read_write_lock is admitting the queued readers, a new reader will probably get in too.
         const bool admits_readers = line && self.terms.has_tickets && line->vacancies > 1;
         if (admits_readers) return false;
         const bool is_busy = line && line->last_answer && now - *line->last_answer < recently;
@@ -79,7 +87,9 @@ public:
         return attempt_or_poll(self, now);
     }
 
-    /// Records an attempt. That includes one at a deadline, which would otherwise stop the queue if it hangs.
+    /// Records the start of an attempt, and wakes the new front. An attempt that a thread makes out of turn at its
+    /// deadline must be recorded too. Otherwise, if that attempt hung, the threads behind it could never become the
+    /// front.
     static void begin_attempt(waiter& self, clock::time_point now) noexcept {
         assert(self.line && !self.attempt_start);
         self.attempt_start = now;
@@ -104,8 +114,9 @@ public:
         end_attempt(self);
     }
 
-    /// A grant makes a lock busy. For a semaphore, it allows one more attempt at a time until one finds it full,
-    /// because a fixed number would be either a stampede or too few.
+    /// Removes a thread from its queue. If the thread has acquired a lock, the lock is now busy, so no vacancy is left.
+    /// If it has acquired a semaphore permit, more may be free, so each success allows one more concurrent attempt,
+    /// until an attempt finds the semaphore full. A fixed number of attempts would be either a stampede or too few.
     void leave(waiter& self, bool has_acquired, clock::time_point now) noexcept {
         auto& line = *self.line;
         if (has_acquired && self.attempt_start) line.round_trip = now - *self.attempt_start;
@@ -119,8 +130,8 @@ public:
         notify_front(line);
     }
 
-    /// Lets the front go without waiting for its poll. Its attempt follows the release to the server, which saves a
-    /// round trip.
+    /// When this connection sends a release, lets the front make an attempt without waiting for its next poll or for
+    /// the reply to the release. The attempt follows the release to the server, which saves a round trip.
     void on_release_sent(const std::vector<std::string>& keys, clock::time_point now) noexcept {
         for (const auto& key : keys) {
             const auto found = queues_.find(key);
@@ -131,7 +142,9 @@ public:
         }
     }
 
-    /// Lets the front go again, because its attempt may have overtaken the release. The queues of a key take turns.
+    /// When the release has been answered, lets the front try again, because its previous attempt may have reached the
+    /// server before the release. If a key has several queues, they rotate, so that the next release wakes another
+    /// queue.
     void on_release_answered(const std::vector<std::string>& keys, clock::time_point now) noexcept {
         for (const auto& key : keys) {
             const auto found = queues_.find(key);
@@ -151,10 +164,11 @@ private:
     struct queue {
         std::list<waiter*> waiters;
         std::int64_t vacancies = 0;  // How many attempts are expected to succeed. With none, the front polls.
-        std::optional<clock::time_point> last_answer;  // Empty after a failure.
-        clock::duration round_trip{};                  // That of the last attempt that was answered.
+        std::optional<clock::time_point> last_answer;  // When Redis last answered. Empty after a failure.
+        clock::duration round_trip{};                  // The duration of the last attempt that was answered.
         clock::time_point last_release = long_ago;
-        clock::time_point earliest_poll = long_ago;  // A poll right after our own grant would be wasted.
+        // Delays polling after a thread of this queue has acquired, because an immediate poll would be wasted.
+        clock::time_point earliest_poll = long_ago;
         clock::time_point held_back_until = long_ago;
     };
 
@@ -163,8 +177,9 @@ private:
         clock::time_point free_from = long_ago;
     };
 
-    // The server keeps the order and may be waiting for this thread. So a new front takes its ticket at once, never
-    // holds back, and never waits for another thread again.
+    // For a lock with tickets, the server decides the order, and may be keeping the lock free for this thread. A new
+    // front therefore makes an attempt at once to take its ticket, and ignores hold_back_once(). Once a thread has a
+    // ticket, it no longer waits for its turn in the local queue.
     [[nodiscard]] decision attempt_with_ticket_or_postpone(waiter& self, clock::time_point now) noexcept {
         const bool has_ticket = self.front_since.has_value();
         if (has_ticket) return attempt_or_poll(self, now);
@@ -176,14 +191,15 @@ private:
         return attempt_begun;
     }
 
-    // An attempt that is expected to succeed begins at once. Any other is a *poll*, and those are rate-limited.
+    // If there is a vacancy, the attempt begins at once. Otherwise, it is a poll, and polls are rate-limited.
     [[nodiscard]] decision attempt_or_poll(waiter& self, clock::time_point now) noexcept {
         if (self.line->vacancies == 0) return poll_or_postpone(self, now);
         begin_attempt(self, now);
         return attempt_begun;
     }
 
-    // Returns when the thread can next be the front, with fewer attempts ahead of it than the queue allows.
+    // Returns `now` if it is the thread's turn, and otherwise the time at which to check again. A thread has its turn
+    // if it is the front, and the attempts in flight ahead of it are either none or fewer than the vacancies.
     [[nodiscard]] static clock::time_point start_of_turn(const waiter& self, clock::time_point now) noexcept {
         std::int64_t under_way = 0;
         auto first_stall = when_notified;
@@ -199,15 +215,16 @@ private:
         return has_room ? now : first_stall;
     }
 
-    // Returns when an attempt no longer counts, so that a dead socket or a hung shard does not stop the other threads.
-    // The limit grows with the round trip, because on a slow link every attempt would exceed it.
+    // Returns when an attempt in flight counts as stalled. Other threads then stop waiting for it, so that a dead
+    // socket or a hung shard does not block them. The limit grows with the round trip, because on a slow network every
+    // attempt would exceed a fixed limit.
     [[nodiscard]] static clock::time_point stall_time(const waiter& busy) noexcept {
         return *busy.attempt_start + std::max<clock::duration>(milliseconds{250}, 2 * busy.line->round_trip);
     }
 
-    // The polls for all keys together leave half of a pool to the holders, whose releases they would otherwise delay. A
-    // poll for which there is no room is put off, and for longer with many keys, whose threads would otherwise do
-    // nothing but wake up.
+    // Each poll needs one of a few slots that all keys share, so that polls leave half of the pool to the holders and
+    // do not delay their releases. If no slot is free, the poll is postponed. The delay grows with the number of keys,
+    // because their many threads would otherwise do nothing but wake up and look for a slot.
     [[nodiscard]] decision poll_or_postpone(waiter& self, clock::time_point now) noexcept {
         if (now < self.next_poll) return self.next_poll;
 
@@ -223,8 +240,9 @@ private:
         return attempt_begun;
     }
 
-    // While our threads pass a lock on without a break, other processes never find it free. So the front holds back for
-    // a tenth of its time there. If it did so more than once, a thread outside the queue could starve it.
+    // While the threads of this connection pass a lock on without a break, other processes never find it free. After a
+    // release, the front therefore delays its attempt by a tenth of the time that it has been the front, up to 10 ms.
+    // Each waiter does so only once, because a thread outside the queue could otherwise starve it.
     static void hold_back_once(queue& line, clock::time_point now) noexcept {
         auto* const front = front_of(line);
         if (front == nullptr || !front->front_since || front->has_held_back) return;
@@ -281,7 +299,7 @@ private:
     void remove_queue_of(const waiter& last) noexcept {
         for (const auto& key : last.terms.keys) {
             const auto found = queues_.find(key);
-            if (found == queues_.end()) continue;  // join() has run out of memory.
+            if (found == queues_.end()) continue;  // join() ran out of memory before it added this key.
             found->second.remove(last.line);
             if (found->second.empty()) queues_.erase(found);
         }
