@@ -14,15 +14,10 @@
 #include <tranca/detail/impl/options.ipp>
 #include <tranca/detail/impl/reply.ipp>
 #include <tranca/detail/leases/claim_and_read.ipp>
-#include <tranca/detail/leases/claim_requests.ipp>
-#include <tranca/detail/leases/holder_store.ipp>
-#include <tranca/detail/leases/reporters.ipp>
-#include <tranca/detail/leases/server_primitive.ipp>
 #include <tranca/detail/leases/server_store.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/quorum/quorum_state.ipp>
 #include <tranca/detail/recovery/recovery.ipp>
-#include <tranca/detail/recovery/unconfirmed_releases.ipp>
 #include <tranca/detail/renewal/guard_renewer.ipp>
 #include <tranca/detail/renewal/lockable_state.ipp>
 #include <tranca/detail/renewal/standby_threads.ipp>
@@ -31,4 +26,3 @@
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/util/durations.ipp>
 #include <tranca/detail/waiting/local_queues.ipp>
-#include <tranca/detail/waiting/wait_policy.ipp>

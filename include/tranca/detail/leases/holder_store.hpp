@@ -6,10 +6,15 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <tranca/connection.hpp>
+#include <tranca/detail/leases/random_token.hpp>
+#include <tranca/detail/protocol/helper_key.hpp>
 #include <tranca/detail/protocol/lock_scripts.hpp>
+#include <tranca/detail/util/durations.hpp>
+#include <tranca/detail/util/strings.hpp>
 #include <tranca/release_result.hpp>
 
 namespace tranca {
@@ -20,7 +25,18 @@ struct ticket_queue;
 
 /// A TTL, and the part of it on which a holder may rely.
 struct lease_terms {
-    lease_terms(milliseconds full_ttl, std::optional<timespan> margin);
+    lease_terms(milliseconds full_ttl, std::optional<timespan> margin) : ttl(full_ttl) {
+        require_positive(ttl, "ttl");
+        if (margin) require_not_negative(*margin, "margin");
+        if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
+
+        // The server counts whole milliseconds, and since Redis 7.2 it may remove a key as its last millisecond starts.
+        constexpr milliseconds expiry_precision{1};
+        const auto clock_drift = clock::duration{ttl} / 1'000;
+        const auto safety_margin = margin ? clock::duration{*margin} : clock::duration{ttl} / 10;
+        usable = ttl - expiry_precision - clock_drift - safety_margin;
+        if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
+    }
 
     milliseconds ttl;
     std::chrono::nanoseconds usable{};
@@ -62,10 +78,21 @@ public:
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it. `old_end` is unknown for a
     /// detached token.
     [[nodiscard]] std::chrono::nanoseconds extend(const std::string& owner,
-                                                  std::optional<std::chrono::nanoseconds> old_end) const;
+                                                  std::optional<std::chrono::nanoseconds> old_end) const {
+        try {
+            return run_extension(owner, old_end);
+        } catch (const error& failure) {
+            throw cannot("extend", failure);
+        }
+    }
 
     /// Releases a lease, and wakes a thread of this client that waits for it.
-    [[nodiscard]] release_outcome release(const std::string& owner) const;
+    [[nodiscard]] release_outcome release(const std::string& owner) const {
+        waiters().on_release_sent(keys);
+        const auto outcome = run_release(owner);
+        waiters().on_release_answered(keys);
+        return outcome;
+    }
 
     /// Takes over a release that has failed. Nobody may use `owner` afterward.
     virtual void release_later(const std::string& owner) const noexcept = 0;
@@ -77,7 +104,7 @@ public:
                                                                    const std::vector<command_words>& commands,
                                                                    bool releases) const = 0;
 
-    [[nodiscard]] virtual std::string new_owner_token() const;
+    [[nodiscard]] virtual std::string new_owner_token() const { return labeled_token(); }
 
     /// Returns the queue on the server, or null if waiters poll without one.
     [[nodiscard]] virtual const ticket_queue* queue() const noexcept { return nullptr; }
@@ -94,10 +121,25 @@ public:
     [[nodiscard]] standby_threads& renewal_threads() const { return client_->renewal_threads.get(); }
 
     /// Returns the key for a message, or all the keys of a multi_lock.
-    [[nodiscard]] std::string description() const;
+    [[nodiscard]] std::string description() const {
+        auto result = key;
+        for (const auto& each : keys)
+            if (each != key) result += ", " + each;
+        return result;
+    }
 
     /// Adds `verb` and the key to the message of an error.
-    [[nodiscard]] error cannot(const std::string& verb, const error& cause) const;
+    [[nodiscard]] error cannot(const std::string& verb, const error& cause) const {
+        const auto outcome = cause.in_doubt() ? effect::in_doubt : effect::none;
+        const auto subject = "cannot " + verb + " \"" + printable(description()) + "\": ";
+        // A single server accepts such a name, so it cannot be rejected any earlier.
+        if (starts_with(cause.text(), "CROSSSLOT") && has_stray_braces(key))
+            return {
+                errc::invalid_argument,
+                subject + "in a Cluster, the braces in a name must form a hash tag, as in \"{tag}rest\" (CROSSSLOT)",
+                outcome};
+        return {cause.reason(), subject + cause.text(), outcome};
+    }
 
     const std::vector<std::string> keys;  ///< Only a multi_lock has more than one.
     const std::string& key = keys.front();
@@ -105,10 +147,20 @@ public:
 
 protected:
     holder_store(std::shared_ptr<client_state> shared, std::vector<std::string> all_keys,
-                 std::optional<lease_terms> terms);
+                 std::optional<lease_terms> terms)
+        : keys(std::move(all_keys)),
+          ttl_ms(terms ? std::to_string(terms->ttl.count()) : ""),
+          client_(std::move(shared)),
+          terms_(terms) {}
 
     /// Returns `prefix` followed by `name`. Throws errc::invalid_argument if the name is empty or too long.
-    [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name);
+    [[nodiscard]] static std::string checked_key(std::string_view prefix, std::string_view name) {
+        constexpr std::size_t max_key_size = 1024 * 1024;
+        if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
+        if (prefix.size() + name.size() > max_key_size)
+            throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
+        return std::string{prefix}.append(name);
+    }
 
     [[nodiscard]] milliseconds ttl() const noexcept { return terms_->ttl; }
 
@@ -124,7 +176,3 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
-
-#ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/holder_store.ipp>
-#endif

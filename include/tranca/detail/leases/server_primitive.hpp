@@ -7,6 +7,7 @@
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/claim_requests.hpp>
+#include <tranca/detail/leases/lock_wait.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -22,13 +23,72 @@ protected:
     [[nodiscard]] const server_store& store() const noexcept { return store_as<server_store>(); }
 
     /// Asks Redis who holds the lock. This is public in the locks that have one key.
-    [[nodiscard]] std::optional<holder_info> holder() const;
+    [[nodiscard]] std::optional<holder_info> holder() const {
+        constexpr std::string_view get_with_ttl = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if not owner then return nil end
+return {owner, redis.call('PTTL', KEYS[1])}
+)lua";
+        try {
+            const auto found = store().query([&] {
+                return store().redis.command({"EVAL", get_with_ttl, "1", main_key()});
+            });
+            if (found.is_nil()) return std::nullopt;
+            holder_info result{found[0].text(), milliseconds{found[1].integer()}};
+            if (result.remaining < milliseconds::zero()) result.remaining.reset();
+            return result;
+        } catch (const error& failure) {
+            throw store().cannot("find the holder of", failure);
+        }
+    }
 
-    guard attempt(lock_wait* wait) const override;
+    guard attempt(lock_wait* wait) const override {
+        store().check_permissions();
+        auto retries = store().begin(store().has_ttl() ? operation::repeatable : operation::claim_without_ttl);
+        const auto earlier_releases = store().unconfirmed().finished_count();
+        guard held = claim_with_retries(wait, retries);
+
+        // The answer may already be outdated. The connection's unconfirmed releases follow the claim and may have freed
+        // the lock, or connecting may have used up the lease.
+        const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
+        if (may_be_free_now || is_expired(held)) {
+            held = {};  // Releases an expired lock, which the next claim would find busy.
+            held = claim_with_retries(wait, retries);
+        }
+        require_unexpired(held);
+        return held;
+    }
 
 private:
-    guard claim_with_retries(lock_wait* wait, recovery& retries) const;
-    guard claim_once(lock_wait* wait) const;
+    guard claim_with_retries(lock_wait* wait, recovery& retries) const {
+        try {
+            return retries.run([&] { return claim_once(wait); });
+        } catch (const error& failure) {
+            // After a timeout, the claim may still arrive later than its cleanup.
+            const bool is_cleaned_up = store().unconfirmed().empty() && !retries.may_run_later();
+            if (is_cleaned_up) throw with_effect(failure, effect::none);
+            throw;
+        }
+    }
+
+    // Each claim has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts from
+    // before the request, so that it ends before the TTL.
+    guard claim_once(lock_wait* wait) const {
+        const auto owner = store().new_owner_token();
+        const auto lease_end = store().new_lease_end();
+        claim_requests requests{store(), owner, wait != nullptr ? wait->place() : nullptr};
+        try {
+            bool is_granted = try_claim(requests, owner);
+            if (!is_granted && store().redis.may_resend()) is_granted = confirm_claim(requests, owner);
+            if (is_granted) return make_guard(owner, lease_end, requests.fence, std::move(requests.replies));
+            return {};
+        } catch (const error& failure) {
+            const bool may_be_granted = failure.in_doubt() || requests.has_begun();
+            if (!may_be_granted) throw;
+            store().release_later(owner);
+            throw with_effect(failure, effect::in_doubt);
+        }
+    }
 
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(claim_requests& redis, const std::string& owner) const = 0;
@@ -43,7 +103,3 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
-
-#ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/leases/server_primitive.ipp>
-#endif

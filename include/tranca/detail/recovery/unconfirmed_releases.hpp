@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <list>
@@ -31,24 +32,61 @@ public:
     static constexpr std::size_t max_size = 1'000;
 
     /// Adds a release, unless the list is full.
-    void add(entry release, std::chrono::nanoseconds now);
+    void add(entry release, std::chrono::nanoseconds now) {
+        const std::lock_guard lock{mutex_};
+        entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
+        if (entries_.empty()) slow_failures_ = 0;
+        if (entries_.size() < max_size) entries_.push_back(std::make_shared<const entry>(std::move(release)));
+    }
 
     /// Returns the next release whose key is wanted, or null if there is none. The entry moves to the end of the list,
     /// so that threads share the work, and so that a release which keeps failing does not block the others.
-    [[nodiscard]] std::shared_ptr<const entry> next(const key_filter& is_wanted, std::chrono::nanoseconds now);
+    [[nodiscard]] std::shared_ptr<const entry> next(const key_filter& is_wanted, std::chrono::nanoseconds now) {
+        const std::lock_guard lock{mutex_};
+        entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
+        const auto found =
+            std::find_if(entries_.begin(), entries_.end(), [&](auto& each) { return is_wanted(each->key); });
+        if (found == entries_.end()) return nullptr;
+        entries_.splice(entries_.end(), entries_, found);
+        return entries_.back();
+    }
 
-    void remove(const std::shared_ptr<const entry>& finished);
+    void remove(const std::shared_ptr<const entry>& finished) {
+        const std::lock_guard lock{mutex_};
+        entries_.remove(finished);
+        ++finished_count_;
+        slow_failures_ = 0;
+    }
 
     /// Returns whether the caller may sweep, in which case it must call end_sweep() afterward.
-    [[nodiscard]] bool try_begin_sweep(std::chrono::nanoseconds now);
+    [[nodiscard]] bool try_begin_sweep(std::chrono::nanoseconds now) {
+        const std::lock_guard lock{mutex_};
+        if (now < next_sweep_) return false;
+        next_sweep_ = (std::chrono::nanoseconds::max)();
+        return true;
+    }
 
     /// `time_lost` is how long the release that has ended the sweep took to fail, or zero if none has failed.
-    void end_sweep(std::chrono::nanoseconds time_lost, std::chrono::nanoseconds now) noexcept;
+    /// A single slow failure causes no pause, because a gateway may have silently dropped just that connection.
+    void end_sweep(std::chrono::nanoseconds time_lost, std::chrono::nanoseconds now) noexcept {
+        const std::lock_guard lock{mutex_};
+        next_sweep_ = now;
+        const bool is_cheap = time_lost < std::chrono::milliseconds{100};
+        if (is_cheap) return;
+        ++slow_failures_;
+        if (slow_failures_ > 1) next_sweep_ += 10 * time_lost;
+    }
 
-    [[nodiscard]] bool empty() const;
+    [[nodiscard]] bool empty() const {
+        const std::lock_guard lock{mutex_};
+        return entries_.empty();
+    }
 
     /// Returns a number that changes with each call of remove().
-    [[nodiscard]] std::size_t finished_count() const;
+    [[nodiscard]] std::size_t finished_count() const {
+        const std::lock_guard lock{mutex_};
+        return finished_count_;
+    }
 
 private:
     mutable std::mutex mutex_;
@@ -61,7 +99,3 @@ private:
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
-
-#ifndef TRANCA_COMPILED_LIB
-#include <tranca/detail/recovery/unconfirmed_releases.ipp>
-#endif
