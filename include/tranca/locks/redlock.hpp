@@ -11,10 +11,10 @@
 #include <utility>
 
 #include <tranca/acquirable.hpp>
-#include <tranca/detail/leases/lock_wait.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/helper_key.hpp>
 #include <tranca/detail/quorum/majority_store.hpp>
+#include <tranca/detail/waiting/lock_wait.hpp>
 #include <tranca/quorum.hpp>
 
 namespace tranca {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include <tranca/detail/fifo/fifo_scripts.hpp>
-#include <tranca/detail/fifo/ticket.hpp>
+#include <tranca/detail/fifo/fifo_wait.hpp>
 #include <tranca/detail/leases/lock_store.hpp>
 
 namespace tranca {

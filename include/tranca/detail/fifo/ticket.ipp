@@ -1,6 +1,6 @@
 #pragma once
 
-#include <tranca/detail/fifo/ticket.hpp>
+#include <tranca/detail/fifo/fifo_wait.hpp>
 
 #include <tranca/detail/fifo/fifo_scripts.hpp>
 #include <tranca/detail/leases/random_token.hpp>

@@ -2,7 +2,7 @@
 
 #include <tranca/acquirable.hpp>
 
-#include <tranca/detail/leases/lock_wait.hpp>
+#include <tranca/detail/waiting/lock_wait.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {

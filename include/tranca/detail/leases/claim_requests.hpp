@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <tranca/detail/fifo/fifo_scripts.hpp>
-#include <tranca/detail/fifo/ticket.hpp>
+#include <tranca/detail/fifo/fifo_wait.hpp>
 #include <tranca/detail/leases/server_store.hpp>
 #include <tranca/detail/util/strings.hpp>
 

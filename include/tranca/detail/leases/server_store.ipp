@@ -6,7 +6,7 @@
 #include <utility>
 
 #include <tranca/detail/fifo/fifo_scripts.hpp>
-#include <tranca/detail/fifo/ticket.hpp>
+#include <tranca/detail/fifo/fifo_wait.hpp>
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include <tranca/detail/fifo/ticket.hpp>
+#include <tranca/detail/fifo/fifo_wait.hpp>
 #include <tranca/detail/leases/holder_store.hpp>
 #include <tranca/detail/waiting/local_queues.hpp>
 
