@@ -5,7 +5,6 @@
 #error "Define TRANCA_COMPILED_LIB in the whole program, or leave this file out to use tranca as a header-only library."
 #endif
 
-#include <tranca/detail/fifo/ticket.ipp>
 #include <tranca/detail/impl/acquirable.ipp>
 #include <tranca/detail/impl/arguments.ipp>
 #include <tranca/detail/impl/connection.ipp>
@@ -25,4 +24,3 @@
 #include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/util/durations.ipp>
-#include <tranca/detail/waiting/local_queues.ipp>

@@ -149,6 +149,11 @@ protected:
         return {store_, std::move(owner), lease_end, std::move(replies), fence};
     }
 
+    [[nodiscard]] detail::wait_terms terms_of_wait() const noexcept;
+
+    /// Makes attempts until one succeeds, or returns an empty guard once `wait` is over.
+    guard repeat_attempts(detail::lock_wait& wait) const;
+
     static guard try_acquire_without_events(const acquirable& primitive);
 
     static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
@@ -161,9 +166,9 @@ private:
     friend class detail::lockable_state;
 
     /// Does the work of try_acquire_until(), without its events.
-    guard wait_until(const detail::wait_limit& limit) const;
+    virtual guard wait_until(const detail::wait_limit& limit) const;
 
-    /// Calls `acquire`, and reports its events. Those of the hold are then up to the guard.
+    /// Calls `acquire`, and reports its events. The guard reports the later events of the hold.
     template <class Acquire>
     guard with_events(const Acquire& acquire) const {
         if (!store_->client().on_event) return acquire();
@@ -182,8 +187,8 @@ private:
     /// Makes one attempt, and returns an empty guard if the lock is busy. `wait` is null in try_acquire().
     virtual guard attempt(detail::lock_wait* wait) const = 0;
 
-    /// Returns how many waiting threads the local queue may expect to admit together.
-    virtual std::int64_t max_holders() const noexcept { return 1; }
+    /// Returns the wait_terms::group_size of this primitive.
+    virtual std::int64_t wait_group_size() const noexcept { return 1; }
 
     std::shared_ptr<const detail::holder_store> store_;
     detail::poll_schedule polling_;

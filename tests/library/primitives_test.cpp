@@ -34,7 +34,7 @@ protected:
 
     /// Matches the command whose reply tells the next attempt that it has succeeded.
     [[nodiscard]] static command_match grant() {
-        if (has_queue) return matching_regex("must_wait");
+        if (has_queue) return matching_regex("first_ticket|join_queue");
         if (is_atomic_semaphore) return matching_regex("ZCOUNT");
         if (is_multi_lock || std::is_same_v<Lock, fenced_lock>) return matching_regex("'NX'");
         return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, clock_semaphore> ? 1 : 2, "EXEC");
@@ -420,7 +420,7 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
     for (const std::string bytes :
          {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
         const auto is_release = [](const seen_command& seen) {
-            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT|'NX'|must_wait")(seen);
+            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT|'NX'|first_ticket|join_queue")(seen);
         };
         const fake_server fake{
             [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};

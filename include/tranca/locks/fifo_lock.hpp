@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
+#include <tranca/detail/fifo/fifo_primitive.hpp>
 #include <tranca/detail/fifo/fifo_stores.hpp>
-#include <tranca/detail/leases/server_primitive.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 
 namespace tranca {
@@ -37,7 +37,7 @@ inline namespace TRANCA_ABI {
 /// Threads may share an object of this class.
 ///
 /// Source: the ticket lock of Mellor-Crummey and Scott (1991), with tickets that expire.
-class fifo_lock final : public detail::server_primitive {
+class fifo_lock final : public detail::fifo_primitive {
 public:
     /// Creates a handle to a lock, without contacting Redis.
     ///
@@ -46,26 +46,28 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     fifo_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
-        : server_primitive(std::make_shared<detail::writer_store>(server, name, options),
-                           {options.poll, options.max_poll}),
-          fences_key_(detail::helper_key(main_key(), "fences")) {}
+        : fifo_primitive(std::make_shared<detail::writer_store>(server, name, options),
+                         {options.poll, options.max_poll}) {}
 
     /// Returns who holds the lock, which is "readers" for a read_lock. See acquirable::holder_info.
     using server_primitive::holder;
 
 private:
-    // must_wait() takes the ticket and checks its turn. A resent request succeeds if it finds its own lock.
-    bool try_claim(detail::claim_requests& redis, const std::string& /*owner*/) const override {
-        constexpr std::string_view claim = R"lua(
-local lock, fences, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
-local holder = redis.call('GET', lock)
-if holder ~= owner then
-  local place = must_wait(not holder)
-  if place then return place end
-end
-return set_with_fence(lock, fences, owner, ttl)
-)lua";
-        const auto id = redis.claim_in_turn(std::string{detail::set_with_fence_function}.append(claim), fences_key_);
+    // A wait takes these steps. The scripts are in detail/fifo/fifo_scripts.hpp, and the pauses in fifo_wait.hpp next
+    // to it.
+    //
+    // 1. Claim without a ticket, as try_acquire() does. writer_claim_script() grants the lock if it is free and nobody
+    //    waits. A thread skips this step if other threads of its connection have just found the lock busy.
+    // 2. Wait behind the connection's other threads, and then create a ticket.
+    // 3. Claim with the ticket. writer_ticket_claim_script() adds it to the queue or renews it, drops the expired
+    // tickets
+    //    of dead waiters from the front, and grants the lock if it is free and the ticket is the first.
+    // 4. Block in BLPOP until a release wakes the ticket or its renewal is due, and go back to step 3.
+    //
+    // The guard releases with writer_release_script(), a check-and-delete that wakes the next waiter but does not hand
+    // the lock over. It extends with check_and_expire, as the guard of a px_lock does.
+    bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
+        const auto id = claim_in_turn(redis, owner);
         if (id) redis.fence = detail::fence_of(*id);
         return id.has_value();
     }
@@ -74,8 +76,6 @@ return set_with_fence(lock, fences, owner, ttl)
     bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return try_claim(redis, owner);
     }
-
-    std::string fences_key_;
 };
 
 }  // namespace TRANCA_ABI

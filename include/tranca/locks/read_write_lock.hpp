@@ -13,33 +13,34 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 /// The shared side of a read_write_lock. Its guards have no fencing token, and reject commit() and transaction().
-class read_lock final : public detail::server_primitive {
+class read_lock final : public detail::fifo_primitive {
 public:
     /// Creates a handle to a lock, with the parameters and errors of fifo_lock.
     read_lock(const connection& server, detail::lock_name name, const lock_options& options = {})
-        : server_primitive(std::make_shared<detail::reader_store>(server, name, options),
-                           {options.poll, options.max_poll}) {}
+        : fifo_primitive(std::make_shared<detail::reader_store>(server, name, options),
+                         {options.poll, options.max_poll}) {}
 
 private:
-    // Readers whose lock key was deleted have lost their leases, and must not get them back.
+    // A reader waits in the same steps as a fifo_lock, but its turn comes as soon as no writer holds the lock or waits
+    // ahead of it. Its scripts are in detail/fifo/fifo_scripts.hpp:
+    //
+    // - reader_claim_script() and reader_ticket_claim_script() add the reader's lease to a sorted set, and set the
+    // lock's key
+    //   to "readers", which keeps writers out.
+    // - reader_extension_script() extends that lease.
+    // - reader_release_script() removes it. The last reader deletes the lock's key, and wakes the next waiter.
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {
-        constexpr std::string_view claim = R"lua(
-local lock, readers, owner, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
-local holder = redis.call('GET', lock)
-if not holder and redis.call('ZRANGE', readers, 0, 0)[1] then redis.call('DEL', readers) end
-local place = must_wait(not holder or holder == 'readers')
-if place then return place end
-set_lease(lock, readers, owner, ttl)
-return owner
-)lua";
-        const auto script = std::string{detail::reader_functions}.append(claim);
-        const auto admitted = redis.claim_in_turn(script, store_as<detail::reader_store>().readers_key);
+        const auto admitted = claim_in_turn(redis, owner);
         if (admitted && *admitted != owner) throw error(errc::protocol, "expected the reader's own token");
         return admitted.has_value();
     }
 
-    // This limits only how many waiting readers of a connection take tickets at once, so that all of them can block.
-    std::int64_t max_holders() const noexcept override { return 4; }
+    // Any number of readers can hold the lock. The waiting readers of one connection nevertheless take their tickets in
+    // small groups, because only a quarter of its contexts may block in BLPOP, and further readers would have to poll.
+    std::int64_t wait_group_size() const noexcept override {
+        constexpr int blocking_contexts_by_default = 4;
+        return blocking_contexts_by_default;
+    }
 };
 
 /// Admits either any number of readers or one writer, in the FIFO order of a fifo_lock. A reader enters if no writer

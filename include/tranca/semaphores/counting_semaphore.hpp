@@ -50,7 +50,7 @@ protected:
     /// @endcond
 
 private:
-    std::int64_t max_holders() const noexcept override { return limit_; }
+    std::int64_t wait_group_size() const noexcept override { return limit_; }
 
     /// Counts the permits that have not expired.
     virtual std::int64_t count_holders() const = 0;

@@ -8,7 +8,18 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 TRANCA_INLINE guard acquirable::wait_until(const detail::wait_limit& limit) const {
-    detail::lock_wait wait{*store_, polling_, max_holders(), limit};
+    detail::lock_wait wait{store_->waiters(), terms_of_wait(), limit};
+    return repeat_attempts(wait);
+}
+
+TRANCA_INLINE detail::wait_terms acquirable::terms_of_wait() const noexcept {
+    detail::wait_terms terms{store_->keys, wait_group_size(), polling_, store_->client().max_requests};
+    terms.can_reconnect = store_->client().can_reconnect;
+    terms.has_ttl = store_->has_ttl();
+    return terms;
+}
+
+TRANCA_INLINE guard acquirable::repeat_attempts(detail::lock_wait& wait) const {
     for (wait.begin(); !wait.is_over(); wait.pause()) {
         try {
             guard held = attempt(&wait);

@@ -21,8 +21,6 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-struct ticket_queue;
-
 /// A TTL, and the part of it on which a holder may rely.
 struct lease_terms {
     lease_terms(milliseconds full_ttl, std::optional<timespan> margin) : ttl(full_ttl) {
@@ -105,9 +103,6 @@ public:
                                                                    bool releases) const = 0;
 
     [[nodiscard]] virtual std::string new_owner_token() const { return labeled_token(); }
-
-    /// Returns the queue on the server, or null if waiters poll without one.
-    [[nodiscard]] virtual const ticket_queue* queue() const noexcept { return nullptr; }
 
     [[nodiscard]] bool has_ttl() const noexcept { return terms_.has_value(); }
 

@@ -7,7 +7,6 @@
 
 #include <tranca/acquirable.hpp>
 #include <tranca/detail/leases/claim_requests.hpp>
-#include <tranca/detail/waiting/lock_wait.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -76,7 +75,7 @@ private:
     guard claim_once(lock_wait* wait) const {
         const auto owner = store().new_owner_token();
         const auto lease_end = store().new_lease_end();
-        claim_requests requests{store(), owner, wait != nullptr ? wait->place() : nullptr};
+        claim_requests requests{store(), owner, wait};
         try {
             bool is_granted = try_claim(requests, owner);
             if (!is_granted && store().redis.may_resend()) is_granted = confirm_claim(requests, owner);

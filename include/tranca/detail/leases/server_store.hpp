@@ -16,6 +16,12 @@ class scripted_transaction;
 /// The sets of ACL permissions that a release can need.
 enum class release_permissions { lock, multi_lock, readers, permits, atomic_permits };
 
+/// What the script of a commit needs in order to wake the next waiter. See fifo/fifo_scripts.hpp.
+struct wake_up {
+    std::string function;      ///< Defines the Lua function wake(queue).
+    std::string queue_suffix;  ///< The queue's key without the lock's key at its start.
+};
+
 /// A store whose keys are on one server. Each subclass supplies an idempotent script for a release and one for an
 /// extension, which return an `ownership`. This class runs them through the connection's recovery layer.
 class server_store : public holder_store {
@@ -65,10 +71,14 @@ protected:
 private:
     [[nodiscard]] virtual release_permissions permissions() const noexcept = 0;
 
+    /// Returns empty strings unless the lock has a queue on the server.
+    [[nodiscard]] virtual wake_up wake_up_after_commit() const { return {}; }
+
     std::chrono::nanoseconds run_extension(const std::string& owner,
                                            std::optional<std::chrono::nanoseconds> old_end) const final;
     release_outcome run_release(const std::string& owner) const final;
-    std::optional<commit_outcome> run_transaction(const scripted_transaction& request) const;
+    std::optional<commit_outcome> run_transaction(const scripted_transaction& request,
+                                                  std::string_view wake_function) const;
     ownership run_script(const arguments& eval, const send_options& options = {}) const;
 
     recovery_state& failures_;

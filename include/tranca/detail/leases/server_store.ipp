@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <tranca/detail/fifo/fifo_scripts.hpp>
-#include <tranca/detail/fifo/fifo_wait.hpp>
 #include <tranca/detail/protocol/scripted_transaction.hpp>
 #include <tranca/detail/session/round_trip.hpp>
 
@@ -75,20 +73,22 @@ TRANCA_INLINE prepared_transaction server_store::prepare_transaction(const std::
                                                                      const std::vector<command_words>& commands,
                                                                      bool releases) const {
     require_commands(commands);
+    auto wake = wake_up_after_commit();
     scripted_transaction request{
-        commands,
-        keys,
-        {owner, releases ? "release" : "keep", std::to_string(keys.size()), queue() ? queue()->suffix : ""}};
+        commands, keys, {owner, releases ? "release" : "keep", std::to_string(keys.size()), wake.queue_suffix}};
     if (redis.may_resend())
         throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
     const auto has_hash_tag = [](const std::string& each) { return each.find('{') != std::string::npos; };
     const bool may_be_in_cluster = std::any_of(request.keys().begin(), request.keys().end(), has_hash_tag);
     if (may_be_in_cluster) request.guard_against_migration(key + ":{" + key + "}:absent");
-    return [this, request = std::move(request)] { return run_transaction(request); };
+    return [this, request = std::move(request), wake = std::move(wake)] {
+        return run_transaction(request, wake.function);
+    };
 }
 
 // The request is repeated only if it has certainly not run.
-TRANCA_INLINE std::optional<commit_outcome> server_store::run_transaction(const scripted_transaction& request) const {
+TRANCA_INLINE std::optional<commit_outcome> server_store::run_transaction(const scripted_transaction& request,
+                                                                          std::string_view wake_function) const {
     constexpr std::string_view check_and_run = R"lua(
 local owner, action, lock_count, queue_suffix = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 for i = 1, lock_count do
@@ -104,7 +104,7 @@ return {replies, deleted == lock_count and 1 or 0}
     // A closed connection would leave the script in doubt, so a harmless request finds that out first.
     if (redis.may_be_stale()) query([this] { return redis.pipeline({command_words{"GET", key}}); });
 
-    const auto script = std::string{queue() ? wake_function : ""}.append(run_commands_function).append(check_and_run);
+    const auto script = std::string{wake_function}.append(run_commands_function).append(check_and_run);
     const auto result = begin(operation::commit).run([&] {
         auto answer = redis.pipeline({request.eval(script)}).front();
         if (!answer.is_error()) return answer;

@@ -124,7 +124,7 @@ public:
         line.waiters.erase(self.position);
         if (line.waiters.empty()) return remove_queue_of(self);
         if (has_acquired) {
-            line.vacancies = (std::min)(line.vacancies + 1, self.terms.limit - 1);
+            line.vacancies = (std::min)(line.vacancies + 1, self.terms.group_size - 1);
             line.earliest_poll = now + self.terms.polling.pause_after({});
         }
         notify_front(line);
@@ -279,7 +279,8 @@ private:
         for (const auto& each : found->second) {
             const auto& other = each->waiters.front()->terms;
             if (other.has_tickets != own.has_tickets) continue;
-            if (other.limit == own.limit && other.polling == own.polling && other.keys == own.keys) return each;
+            if (other.group_size == own.group_size && other.polling == own.polling && other.keys == own.keys)
+                return each;
         }
         return nullptr;
     }

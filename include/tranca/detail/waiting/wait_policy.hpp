@@ -50,13 +50,18 @@ private:
     return outlasts_waking_up ? gap : clock::duration::zero();
 }
 
-/// What a thread waits for. Threads with equal terms share a queue, because any of them can poll for the others.
+/// What a thread waits for, and how. Threads with equal terms share a local queue, because any of them can poll for the
+/// others.
 struct wait_terms {
     const std::vector<std::string>& keys;
-    std::int64_t limit;  ///< The number of holders, which is 1 for a lock.
+    /// How many threads the local queue expects to acquire together, which is 1 for a lock and the limit of a
+    /// semaphore.
+    std::int64_t group_size;
     poll_schedule polling;
-    int max_requests;          ///< The number of requests that the connection can make at once.
-    bool has_tickets = false;  ///< Whether the lock has a queue on the server.
+    int max_requests;           ///< The number of requests that the connection can make at once.
+    bool has_tickets = false;   ///< Whether the lock has a queue on the server.
+    bool can_reconnect = true;  ///< Whether the connection recovers from a broken socket.
+    bool has_ttl = true;
 };
 
 /// Returns whether a Cluster is moving the lock's hash slot. That shows that Redis is up, as a busy lock does.
