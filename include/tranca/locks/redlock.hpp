@@ -75,7 +75,7 @@ private:
 
         // Step 2: set the same key to the same random value on all masters.
         const auto owner = store().new_owner_token();
-        const auto claims = store().masters.ask({detail::request_kind::claim, owner, claim_command(owner)});
+        const auto claims = store().masters.ask(claim_request(owner));
         auto votes = claims;
         std::optional<std::uint64_t> fence;
         if (fences_key_ && claims.is_won()) {  // A fenced lock also has to win a second vote, on its fencing token.
@@ -119,9 +119,13 @@ private:
         }
     }
 
-    [[nodiscard]] arguments claim_command(const std::string& owner) const {
-        if (!fences_key_) return {"SET", main_key(), owner, "NX", "PX", store().ttl_ms};
-        return {"EVAL", detail::fenced_claim_script(), 2, main_key(), *fences_key_, owner, store().ttl_ms};
+    [[nodiscard]] detail::quorum_request claim_request(const std::string& owner) const {
+        if (!fences_key_) {
+            arguments set{"SET", main_key(), owner, "NX", "PX", store().ttl_ms};
+            return {detail::request_kind::claim, detail::reply_format::flag, owner, std::move(set)};
+        }
+        arguments eval{"EVAL", detail::fenced_claim_script(), 2, main_key(), *fences_key_, owner, store().ttl_ms};
+        return {detail::request_kind::claim, detail::reply_format::stream_id, owner, std::move(eval)};
     }
 
     // A token exceeds all that the masters have proposed, and is valid once a majority has recorded it. XADD accepts
@@ -136,7 +140,7 @@ if string.find(added.err, 'equal or smaller') then return 0 end
 return added
 )lua";
         const arguments command{"EVAL", record, 2, main_key(), *fences_key_, owner, detail::id_of(fence)};
-        return store().masters.ask({detail::request_kind::upkeep, owner, command});
+        return store().masters.ask({detail::request_kind::upkeep, detail::reply_format::flag, owner, command});
     }
 
     std::optional<std::string> fences_key_;  // Set by fenced().

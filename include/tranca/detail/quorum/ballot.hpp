@@ -1,25 +1,29 @@
 #pragma once
 
 #include <algorithm>
+#include <cassert>
 #include <condition_variable>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/lock_scripts.hpp>
 #include <tranca/detail/quorum/tally.hpp>
 #include <tranca/detail/session/round_trip.hpp>
+#include <tranca/detail/session/session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A request and its votes so far, which the caller shares with the links.
+/// A request and its votes so far, which the calling thread shares with the masters' threads under the quorum's mutex.
 struct ballot {
     ballot(quorum_request question, std::size_t masters) : request(std::move(question)), result(masters) {}
 
+    /// Records the first vote of a master, and ignores the later ones that arrive if its link repeats the request.
     void record(std::size_t master, vote cast, std::optional<error> failure = {}) noexcept {
-        if (result.votes[master] != vote::pending) return;  // A release is being repeated.
+        if (result.votes[master] != vote::pending) return;
         result.votes[master] = cast;
         result.failures[master] = std::move(failure);
         changed.notify_one();
@@ -46,20 +50,28 @@ struct ballot {
 
 private:
     [[nodiscard]] vote vote_in(const reply& answer) {
-        const int type = answer.native_handle().type;
-        if (type == REDIS_REPLY_STRING) {
-            result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
-            return vote::yes;
-        }
-        const bool is_overwritten = answer.is_error() && request.kind != request_kind::claim &&
-                                    classify_error_reply(answer.text()) == errc::wrong_type;
-        const bool is_foreign = type == REDIS_REPLY_INTEGER && to_ownership(answer.integer()) == ownership::foreign;
-        if (is_overwritten || is_foreign) {
-            result.has_other_owner = true;
-            return vote::no;
-        }
-        if (answer.is_error()) throw hiredis::to_error(answer.text());
-        return answer.succeeded() ? vote::yes : vote::no;
+        if (answer.is_error()) return vote_in_error(answer.text());
+        reject_integer_in_string(answer);
+        if (answer.is_nil()) return vote::no;
+        if (request.format == reply_format::flag) return answer.succeeded() ? vote::yes : vote::no;
+        if (request.format == reply_format::owner_check) return vote_for(to_ownership(answer.integer()));
+
+        assert(request.format == reply_format::stream_id);
+        result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
+        return vote::yes;
+    }
+
+    // If the lock's key has been overwritten with another type of value, a holder has lost it to someone else. For a
+    // claim, the same reply is a failure, as every other error is.
+    [[nodiscard]] vote vote_in_error(const std::string& message) {
+        const bool is_overwritten = classify_error_reply(message) == errc::wrong_type;
+        if (is_overwritten && request.kind != request_kind::claim) return vote_for(ownership::foreign);
+        throw hiredis::to_error(message);
+    }
+
+    [[nodiscard]] vote vote_for(ownership found) noexcept {
+        if (found == ownership::foreign) result.has_other_owner = true;
+        return found == ownership::ours ? vote::yes : vote::no;
     }
 };
 

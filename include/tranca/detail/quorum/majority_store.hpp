@@ -56,14 +56,14 @@ public:
           masters(*shared) {}
 
     [[nodiscard]] quorum_request release_request(const std::string& owner) const {
-        return {request_kind::release, owner, {"EVAL", check_and_delete, 1, key, owner}};
+        return {request_kind::release, reply_format::owner_check, owner, {"EVAL", check_and_delete, 1, key, owner}};
     }
 
     /// Returns true if the key is absent on a majority, judging only by the first majority to answer. Returns false if
     /// no majority answers.
     [[nodiscard]] bool is_free() const {
-        return masters.ask({request_kind::query, {}, {"EVAL", "return not redis.call('GET', KEYS[1])", 1, key}})
-            .is_won();
+        const arguments command{"EVAL", "return not redis.call('GET', KEYS[1])", 1, key};
+        return masters.ask({request_kind::query, reply_format::flag, /*owner=*/{}, command}).is_won();
     }
 
     /// Throws if the ACL user could acquire a lock but never release it. The check releases an owner token that holds
@@ -100,7 +100,8 @@ private:
 redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
 return redis.call('GET', KEYS[1]) == ARGV[1]
 )lua";
-        masters.tell_others(extension, {request_kind::restore, owner, {"EVAL", set_if_absent, 1, key, owner, ttl_ms}});
+        const arguments command{"EVAL", set_if_absent, 1, key, owner, ttl_ms};
+        masters.tell_others(extension, {request_kind::restore, reply_format::flag, owner, command});
     }
 
     // Returns the new end of the lease, or the current time if the lock is lost. The steps are at the top of this file.
@@ -114,8 +115,8 @@ return redis.call('GET', KEYS[1]) == ARGV[1]
         const auto deadline = old_end.value_or(os::time_with_suspensions() + std::chrono::nanoseconds{ttl()} / 10);
         return with_one_retry([&] {
             const auto new_end = new_lease_end();
-            const auto votes =
-                masters.ask({request_kind::upkeep, owner, {"EVAL", check_and_expire, 1, key, owner, ttl_ms}});
+            const arguments command{"EVAL", check_and_expire, 1, key, owner, ttl_ms};
+            const auto votes = masters.ask({request_kind::upkeep, reply_format::owner_check, owner, command});
             if (!votes.is_won() && !votes.is_denied()) throw votes.no_majority();
             const auto now = os::time_with_suspensions();
             if (votes.is_denied() || now >= deadline) return now;

@@ -15,16 +15,25 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+/// The purpose of a request, which decides how long its caller waits for votes, and whether a link repeats it.
 enum class request_kind {
-    claim,
-    upkeep,   ///< A request of a holder, such as an extension.
+    claim,    ///< Tries to acquire the lock.
+    upkeep,   ///< Extends a lock that a majority has granted, or records its fencing token.
     restore,  ///< Sets a holder's key on a master that lacks it. The reply is nil if the master has another key.
     release,
     query,  ///< Changes nothing, and needs only the answers of the first majority.
 };
 
+/// How a master expresses its vote on a request.
+enum class reply_format {
+    flag,         ///< OK or 1 for yes, and nil or 0 for no.
+    stream_id,    ///< The ID of a proposed fencing token for yes, and nil for no.
+    owner_check,  ///< An `ownership`, of which only `ours` means yes.
+};
+
 struct quorum_request {
     request_kind kind;
+    reply_format format;
     std::string owner;
     arguments command;
 };
