@@ -12,8 +12,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A primitive whose keys are on one server. It implements its algorithm in try_claim(), and this class adds the owner
-/// token, the lease, and the cleanup and retry after a failure.
+/// A primitive whose keys are on one server. A subclass implements its algorithm in try_claim(), and this class adds
+/// the owner token, the lease, and the cleanup and retry after a failure.
 class server_primitive : public acquirable {
 protected:
     server_primitive(std::shared_ptr<const server_store> holders, poll_schedule polling) noexcept
@@ -21,7 +21,7 @@ protected:
 
     [[nodiscard]] const server_store& store() const noexcept { return store_as<server_store>(); }
 
-    /// Asks Redis who holds the lock. This is public in the locks that have one key.
+    /// Asks Redis who holds the lock. The locks that have a single key make this function public.
     [[nodiscard]] std::optional<holder_info> holder() const {
         constexpr std::string_view get_with_ttl = R"lua(
 local owner = redis.call('GET', KEYS[1])
@@ -41,37 +41,40 @@ return {owner, redis.call('PTTL', KEYS[1])}
         }
     }
 
+    /// Makes one attempt, which normally is a single claim. A claim that *fails* is repeated as `recovery` decides,
+    /// which hides a stale socket. A claim that is *answered* is repeated once if that answer is already outdated.
     guard attempt(lock_wait* wait) const override {
         store().check_permissions();
         auto retries = store().begin(store().has_ttl() ? operation::repeatable : operation::claim_without_ttl);
-        const auto earlier_releases = store().unconfirmed().finished_count();
-        guard held = claim_with_retries(wait, retries);
+        const auto claim = [&] { return claim_once(wait); };
+        guard held;
+        try {
+            // The lock may be busy just because an earlier release of this connection has failed. run() resends such
+            // releases after the claim, and other threads may do so too. If any has finished meanwhile, "busy" may no
+            // longer be true.
+            const auto earlier_releases = store().unconfirmed().finished_count();
+            held = retries.run(claim);
+            const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
 
-        // The answer may already be outdated. The connection's unconfirmed releases follow the claim and may have freed
-        // the lock, or connecting may have used up the lease.
-        const bool may_be_free_now = held.empty() && store().unconfirmed().finished_count() != earlier_releases;
-        if (may_be_free_now || is_expired(held)) {
-            held = {};  // Releases an expired lock, which the next claim would find busy.
-            held = claim_with_retries(wait, retries);
+            // A grant is outdated if connecting has taken so long that the lease is over.
+            if (may_be_free_now || is_expired(held)) {
+                held = {};  // Releases an expired lock, which the next claim would find busy.
+                held = retries.run(claim);
+            }
+        } catch (const error& failure) {
+            // A failed claim leaves nothing behind once its release is confirmed. The exception is a claim that has
+            // timed out, because it may still arrive after that release.
+            const bool is_cleaned_up = store().unconfirmed().empty() && !retries.may_run_later();
+            if (is_cleaned_up) throw with_effect(failure, effect::none);
+            throw;
         }
         require_unexpired(held);
         return held;
     }
 
 private:
-    guard claim_with_retries(lock_wait* wait, recovery& retries) const {
-        try {
-            return retries.run([&] { return claim_once(wait); });
-        } catch (const error& failure) {
-            // After a timeout, the claim may still arrive later than its cleanup.
-            const bool is_cleaned_up = store().unconfirmed().empty() && !retries.may_run_later();
-            if (is_cleaned_up) throw with_effect(failure, effect::none);
-            throw;
-        }
-    }
-
-    // Each claim has its own owner token, so that a delayed cleanup cannot release a later grant. The lease counts from
-    // before the request, so that it ends before the TTL.
+    // Each claim has a new owner token, so that the delayed release of a failed claim cannot free a later grant. The
+    // lease counts from before the request, so that it ends before the key expires on the server.
     guard claim_once(lock_wait* wait) const {
         const auto owner = store().new_owner_token();
         const auto lease_end = store().new_lease_end();
@@ -92,8 +95,9 @@ private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(claim_requests& redis, const std::string& owner) const = 0;
 
-    /// Returns whether `owner` holds the lock after all. A command that the application's client has resent finds the
-    /// lock taken by its own first execution.
+    /// If the application's client resends a claim, the second execution finds the lock taken by the first and reports
+    /// it as busy. On such a connection, this function follows each busy claim, and returns whether `owner` holds the
+    /// lock after all.
     virtual bool confirm_claim(claim_requests& /*redis*/, const std::string& owner) const {
         return store().send_extension(owner);
     }
