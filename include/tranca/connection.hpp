@@ -30,7 +30,8 @@ class server_store;
 
 /// What the locks and guards of one connection or quorum share.
 struct client_state {
-    bool is_thread_safe = true;  ///< The first three fields have the meanings that `session` gives them.
+    // These three fields are explained at the functions of `session` that have the same names.
+    bool is_thread_safe = true;
     bool can_reconnect = true;
     int max_requests = 16;
     process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.

@@ -15,17 +15,20 @@
 #include <tranca/lockable.hpp>
 #include <tranca/renewing_guard.hpp>
 
-// Read these in order, because each primitive fixes a failure mode of those before it.
 // clang-format off
+// Read these locks in order, because each fixes a failure mode of the one before it.
 #include <tranca/locks/naive_lock.hpp>
 #include <tranca/locks/timeout_lock.hpp>
 #include <tranca/locks/px_lock.hpp>
 #include <tranca/locks/fenced_lock.hpp>
+
+// These locks meet other needs: several names, FIFO order, shared readers, and several masters.
 #include <tranca/locks/multi_lock.hpp>
 #include <tranca/locks/fifo_lock.hpp>
 #include <tranca/locks/read_write_lock.hpp>
 #include <tranca/locks/redlock.hpp>
 
+// Each of these semaphores fixes a failure mode of the one before it.
 #include <tranca/semaphores/clock_semaphore.hpp>
 #include <tranca/semaphores/fair_semaphore.hpp>
 #include <tranca/semaphores/guarded_semaphore.hpp>

@@ -30,6 +30,9 @@ inline namespace TRANCA_ABI {
 /// It excludes a px_lock of the same name. Its tokens follow the server's clock, so they keep increasing after a loss
 /// of data unless that clock was set back.
 ///
+/// It is acquired with `fenced_claim_script()` in detail/protocol/fence.hpp. As for a px_lock, the guard releases with
+/// `check_and_delete` and extends with `check_and_expire`, both in detail/protocol/lock_scripts.hpp.
+///
 /// **Failure mode:** as with every single lock, two clients that take two locks in opposite order deadlock until a
 /// lease expires, and then both go on. multi_lock fixes this.
 ///
@@ -61,7 +64,8 @@ private:
         return true;
     }
 
-    // A guard needs its fencing token, so it is not enough to check who holds the lock.
+    // If the application's client has resent a claim, checking the owner is not enough, because a guard needs a fencing
+    // token.
     bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return try_claim(redis, owner);
     }

@@ -72,7 +72,8 @@ private:
         return id.has_value();
     }
 
-    // A guard needs its fencing token, so it is not enough to check who holds the lock.
+    // If the application's client has resent a claim, checking the owner is not enough, because a guard needs a fencing
+    // token.
     bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return try_claim(redis, owner);
     }

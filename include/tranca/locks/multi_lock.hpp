@@ -26,6 +26,9 @@ inline namespace TRANCA_ABI {
 /// and then still releases the others. Each name excludes the px_lock or fenced_lock of that name, but
 /// there are no fencing tokens. In a Cluster, the names need a common hash tag, as in `{bank}alice`.
 ///
+/// The guard releases with the script `check_and_delete_each` and extends with `check_and_expire_all`, both in
+/// detail/leases/multi_lock_store.hpp.
+///
 /// **Failure mode:** it needs a moment at which all the names are free, so busy single locks can starve it.
 ///
 /// Threads may share an object of this class.

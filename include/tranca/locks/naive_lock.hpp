@@ -14,6 +14,10 @@ inline namespace TRANCA_ABI {
 
 /// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
 ///
+/// The guard releases with the script `check_and_delete` in detail/protocol/lock_scripts.hpp, which deletes the key
+/// only if it still contains the guard's owner token. There is no TTL to extend, so guard::extend() only checks that
+/// token.
+///
 /// **Failure mode:** the key has no TTL, so a holder that crashes or loses its connection keeps the lock forever.
 /// timeout_lock fixes this.
 ///

@@ -21,6 +21,11 @@ inline namespace TRANCA_ABI {
 /// if (auto held = invoices.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
+/// The value of the key is a random owner token. A plain DEL could free the lock of the next holder once the TTL has
+/// passed, so the guard releases with an atomic check-and-delete: a Lua script that runs GET, and then DEL only if the
+/// token is still its own. An extension makes the same check before PEXPIRE. The scripts are `check_and_delete` and
+/// `check_and_expire` in detail/protocol/lock_scripts.hpp.
+///
 /// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
 /// guard::commit() fixes this for data in the same Redis. For other data, fenced_lock has a fencing token, by which
 /// the storage can reject that write.

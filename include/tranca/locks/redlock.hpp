@@ -33,6 +33,10 @@ inline namespace TRANCA_ABI {
 /// Rivals that ask at the same moment can split the vote so that nobody wins. try_acquire() then votes again after a
 /// short pause, up to five times in all, so it is unlikely but possible that all of them find a free lock busy.
 ///
+/// The guard releases and extends by sending the `check_and_delete` or `check_and_expire` script of a px_lock to every
+/// master. An extension needs a majority before the old lease ends, and then restores the key on the masters that lack
+/// it. detail/quorum/majority_store.hpp has the steps.
+///
 /// **Failure mode:** a master that forgets the key, or whose clock jumps ahead, can give a second client a majority.
 /// **Keep a master that has lost its data down for the longest TTL**, or use `appendfsync always`.
 ///

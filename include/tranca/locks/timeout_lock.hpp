@@ -14,6 +14,9 @@ inline namespace TRANCA_ABI {
 
 /// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
 ///
+/// The guard releases with the script `check_and_delete` and extends with `check_and_expire`, both in
+/// detail/protocol/lock_scripts.hpp. They run DEL or PEXPIRE only if the key still contains the guard's owner token.
+///
 /// **Failure mode:** the two commands are not atomic. A crash between them leaves a key without a TTL until another
 /// client repairs it, and a delayed PEXPIRE can shorten the lease of the next holder. px_lock fixes this.
 ///

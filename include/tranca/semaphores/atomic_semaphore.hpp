@@ -22,6 +22,10 @@ inline namespace TRANCA_ABI {
 /// if (auto permit = calls.try_acquire()) do_work();
 /// @endcode
 ///
+/// The guard releases with `remove_permit`, which removes its owner token from a sorted set. It extends with
+/// `refresh_permit`, which postpones the expiry unless it has passed. Both scripts are in
+/// detail/leases/atomic_permit_store.hpp.
+///
 /// **Failure mode:** as with px_lock, a holder that is paused beyond its TTL can still act after its permit has gone to
 /// someone else. If that matters, use one fenced_lock per permit.
 ///

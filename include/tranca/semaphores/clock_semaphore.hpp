@@ -16,6 +16,10 @@ inline namespace TRANCA_ABI {
 /// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
 /// clock, and has a permit if it ranks among the first `limit`.
 ///
+/// The guard releases with `remove_permit`, which removes its owner token from the set. It extends with
+/// `refresh_permit`, which updates the timestamp unless the permit has expired. Both scripts are in
+/// detail/leases/permit_store.hpp.
+///
 /// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
 /// exceeds the limit. fair_semaphore fixes this.
 ///
@@ -54,7 +58,7 @@ private:
         return false;
     }
 
-    // A resent request gets the rank of its first execution, so it hides no grant.
+    // If the application's client resends a claim, both executions get the same rank, so "full" needs no second check.
     bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
 
     std::int64_t count_holders() const override {

@@ -17,6 +17,10 @@ inline namespace TRANCA_ABI {
 /// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
 /// they need to agree only to within semaphore_options::margin.
 ///
+/// The guard releases with `remove_permit`, which removes its owner token from both sorted sets. It extends with
+/// `refresh_permit`, which updates the timestamp and keeps the rank. Both scripts are in
+/// detail/leases/permit_store.hpp.
+///
 /// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. If another client
 /// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
 ///
@@ -70,7 +74,7 @@ private:
         return false;
     }
 
-    // A resent request gets the rank of its first execution, so it hides no grant.
+    // If the application's client resends a claim, both executions get the same rank, so "full" needs no second check.
     bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
 
     std::int64_t count_holders() const override {

@@ -26,8 +26,11 @@ inline namespace TRANCA_ABI {
 /// if (auto permit = calls.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
-/// **Failure mode:** a client that crashes while it holds that lock makes the semaphore busy until the lock expires. A
-/// fast clock also still expires the permits of others. atomic_semaphore fixes both.
+/// The guard needs no lock. As for a fair_semaphore, it releases with `remove_permit` and extends with
+/// `refresh_permit`. Both scripts are in detail/leases/permit_store.hpp.
+///
+/// **Failure mode:** a client that crashes while it holds the px_lock makes the semaphore busy until the lock expires.
+/// A fast clock also still expires the permits of others. atomic_semaphore fixes both.
 ///
 /// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
 /// key**, so an attempt deletes the members of any other sorted set with that name.
@@ -114,7 +117,7 @@ private:
         return permits_.try_claim(redis, owner);
     }
 
-    // A resent request gets the rank of its first execution, so it hides no grant.
+    // If the application's client resends a claim, both executions get the same rank, so "full" needs no second check.
     bool confirm_claim(detail::claim_requests& /*redis*/, const std::string& /*owner*/) const override { return false; }
 
     std::int64_t count_holders() const override { return permits_.count_holders(); }

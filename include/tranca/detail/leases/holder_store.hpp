@@ -21,7 +21,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A TTL, and the part of it on which a holder may rely.
+/// The TTL of a key, and the shorter time for which a holder may rely on it, which is the length of a *lease*.
 struct lease_terms {
     lease_terms(milliseconds full_ttl, std::optional<timespan> margin) : ttl(full_ttl) {
         require_positive(ttl, "ttl");
@@ -54,7 +54,9 @@ struct release_outcome {
     }
 
     ownership found;
-    bool may_have_run_before;  ///< If so, an earlier request may be the reason why the lock is gone.
+    /// Whether an earlier request for the same release may have run. If so, a missing key does not prove that the lock
+    /// was lost.
+    bool may_have_run_before;
 };
 
 /// The answer to guard::transaction() or guard::commit().
@@ -66,15 +68,15 @@ struct commit_outcome {
 /// Sends a transaction, and returns nothing if the lock is not held.
 using prepared_transaction = std::function<std::optional<commit_outcome>()>;
 
-/// The keys in which a primitive records its holders, and through which a guard extends, releases and commits. Times
-/// are those of os::time_with_suspensions().
+/// A *store* knows the keys in which a primitive records its holders. A guard extends, releases and commits through its
+/// store, so one guard class serves all primitives. Points in time come from os::time_with_suspensions().
 class holder_store {
 public:
     virtual ~holder_store() = default;
     holder_store(const holder_store&) = delete;
 
-    /// Returns the new end of the lease, which is in the past if `owner` no longer holds it. `old_end` is unknown for a
-    /// detached token.
+    /// Extends a lease and returns its new end, which is in the past if `owner` no longer holds the lock. `old_end` is
+    /// empty for a token from guard::detach(), whose lease is not known.
     [[nodiscard]] std::chrono::nanoseconds extend(const std::string& owner,
                                                   std::optional<std::chrono::nanoseconds> old_end) const {
         try {
@@ -84,7 +86,7 @@ public:
         }
     }
 
-    /// Releases a lease, and wakes a thread of this client that waits for it.
+    /// Releases a lease, and wakes a thread of the same connection or quorum that waits for the lock.
     [[nodiscard]] release_outcome release(const std::string& owner) const {
         waiters().on_release_sent(keys);
         const auto outcome = run_release(owner);
@@ -92,7 +94,8 @@ public:
         return outcome;
     }
 
-    /// Takes over a release that has failed. Nobody may use `owner` afterward.
+    /// Arranges for a failed release to be repeated. That can happen at any time, so the caller must not rely on the
+    /// lock anymore.
     virtual void release_later(const std::string& owner) const noexcept = 0;
 
     [[nodiscard]] virtual bool has_unconfirmed_releases() const = 0;
@@ -127,7 +130,7 @@ public:
     [[nodiscard]] error cannot(const std::string& verb, const error& cause) const {
         const auto outcome = cause.in_doubt() ? effect::in_doubt : effect::none;
         const auto subject = "cannot " + verb + " \"" + printable(description()) + "\": ";
-        // A single server accepts such a name, so it cannot be rejected any earlier.
+        // A name with stray braces works on a single server, so the constructor of the lock cannot reject it.
         if (starts_with(cause.text(), "CROSSSLOT") && has_stray_braces(key))
             return {
                 errc::invalid_argument,

@@ -1,6 +1,7 @@
 #pragma once
 
-// Turns what happens to a lock into the events of connection::on_event(). No caller may hold a mutex.
+// Turns what happens to a lock into the events of connection::on_event(). The application's handler may call
+// back into the library, so these functions must be called without any of its mutexes.
 
 #include <optional>
 #include <string_view>
@@ -17,7 +18,8 @@ namespace detail {
 
 inline void report_event(const holder_store& store, event reported) noexcept {
     try {
-        const auto reason = without_tokens(reported.detail);  // The application's own client may quote a command.
+        // An error from the application's own client may quote a command, including its owner token.
+        const auto reason = without_tokens(reported.detail);
         reported.detail = reason;
         store.client().on_event(reported);
     } catch (...) {
@@ -25,7 +27,8 @@ inline void report_event(const holder_store& store, event reported) noexcept {
     }
 }
 
-/// Reports at most one loss and then one release. Without a start time, it reports nothing.
+/// Reports the events of one hold: at most one loss, and then one release. A default-constructed reporter, which a
+/// guard has if there is no event handler, reports nothing.
 class hold_reporter {
 public:
     hold_reporter() noexcept = default;

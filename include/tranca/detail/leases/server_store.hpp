@@ -29,7 +29,7 @@ public:
     [[nodiscard]] virtual arguments release_command(const std::string& owner) const = 0;
     [[nodiscard]] virtual arguments extend_command(const std::string& owner) const = 0;
 
-    /// Leaves the release to the connection's next lock operation.
+    /// Adds the release to the connection's unconfirmed_releases, which a later lock operation resends.
     void release_later(const std::string& owner) const noexcept final;
 
     bool has_unconfirmed_releases() const final { return !unconfirmed().empty(); }
@@ -37,8 +37,9 @@ public:
     prepared_transaction prepare_transaction(const std::string& owner, const std::vector<command_words>& commands,
                                              bool releases) const override;
 
-    /// Throws if the ACL user could acquire a lock but never release it. Only the first call sends a request. This is a
-    /// best effort, because a script may return before it reaches the forbidden command.
+    /// Throws if the ACL user could acquire a lock but never release it. Once the check has passed on a connection, it
+    /// sends no more requests. It can miss a permission, because a script may return before it reaches the forbidden
+    /// command.
     void check_permissions() const;
 
     /// Sends one extension, and returns whether `owner` holds the lock.

@@ -28,7 +28,8 @@ TRANCA_INLINE void server_store::check_permissions() const {
     redis.checked_permissions |= bit;
 }
 
-// One server that still has the key has had it all along, so even an answer after the old end is valid.
+// If a single server still has the owner token, nobody else can have held the lock in between. Unlike in a redlock, an
+// extension therefore counts even if its answer arrives after the old lease has ended.
 TRANCA_INLINE std::chrono::nanoseconds server_store::run_extension(
     const std::string& owner, std::optional<std::chrono::nanoseconds> /*old_end*/) const {
     return begin(operation::repeatable).run([&] {
@@ -58,6 +59,7 @@ TRANCA_INLINE void server_store::release_later(const std::string& owner) const n
     }
 }
 
+// Runs a release or extension. A key that was overwritten with another type of value counts as having another owner.
 // The scripts are so short that EVALSHA, which needs a fallback, would gain little.
 TRANCA_INLINE ownership server_store::run_script(const arguments& eval, const send_options& options) const {
     try {
@@ -86,7 +88,7 @@ TRANCA_INLINE prepared_transaction server_store::prepare_transaction(const std::
     };
 }
 
-// The request is repeated only if it has certainly not run.
+// The writes must not be applied twice, so `recovery` repeats this request only if it has certainly not run.
 TRANCA_INLINE std::optional<commit_outcome> server_store::run_transaction(const scripted_transaction& request,
                                                                           std::string_view wake_function) const {
     constexpr std::string_view check_and_run = R"lua(
@@ -101,7 +103,8 @@ local deleted = redis.pcall('DEL', unpack(KEYS, 1, lock_count))
 if queue_suffix ~= '' then pcall(wake, KEYS[1] .. queue_suffix) end
 return {replies, deleted == lock_count and 1 or 0}
 )lua";
-    // A closed connection would leave the script in doubt, so a harmless request finds that out first.
+    // Some clients of the application cannot tell that the server has closed an idle socket. A script that is sent on
+    // such a socket would end in doubt, so a GET, which can safely be repeated, goes first.
     if (redis.may_be_stale()) query([this] { return redis.pipeline({command_words{"GET", key}}); });
 
     const auto script = std::string{wake_function}.append(run_commands_function).append(check_and_run);

@@ -16,11 +16,14 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The distance between consecutive fencing tokens. It must never shrink, because storage that has recorded a token
-/// would reject the smaller ones of every later holder.
+/// The distance between consecutive fencing tokens. Version 4 reserved this many tokens with each grant, so that
+/// threads could pass a lock on without a round trip. Nothing uses the gaps anymore, but every token is multiplied by
+/// this factor, so it has to stay 64. With a smaller factor, storage that has recorded a token would reject all later
+/// holders. With a larger one, storage would reject the processes that still run an earlier version.
 inline constexpr std::uint64_t fences_per_grant = 64;
 
-/// The encoding has room for this many grants per millisecond. set_with_fence() relies on it.
+/// The encoding has room for this many grants per millisecond. The 64 in set_with_fence() is the same limit, beyond
+/// which that function moves on to the next millisecond.
 inline constexpr std::uint64_t grants_per_millisecond = 64;
 
 inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // Unix time in milliseconds.
@@ -41,8 +44,8 @@ local function set_with_fence(lock, fences, owner, ttl)
 end
 )lua";
 
-/// Returns the script that calls that function unless the lock is busy. A request that was sent twice succeeds if it
-/// finds its own lock.
+/// Returns the claim of a fenced_lock, which calls set_with_fence() unless the lock is busy. If the application's
+/// client sends the claim twice, the second execution finds its own owner token, and succeeds too.
 [[nodiscard]] inline std::string fenced_claim_script() {
     constexpr std::string_view claim = R"lua(
 local holder = redis.call('GET', KEYS[1])

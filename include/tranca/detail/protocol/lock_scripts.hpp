@@ -30,7 +30,8 @@ if owner and owner ~= ARGV[1] then return -1 end
 return redis.call('DEL', KEYS[1])
 )lua";
 
-/// Makes the same check with the same results, but sets the TTL to ARGV[2] milliseconds unless that is empty.
+/// Sets the TTL of the lock KEYS[1] to ARGV[2] milliseconds if it holds the owner token ARGV[1], and returns an
+/// `ownership`. A naive_lock passes an empty TTL, and so only checks its owner.
 inline constexpr std::string_view check_and_expire = R"lua(
 local owner = redis.call('GET', KEYS[1])
 if not owner then return 0 end

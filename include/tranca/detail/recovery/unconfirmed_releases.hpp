@@ -16,7 +16,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A thread-safe list of the releases that Redis has not confirmed. Times are those of os::time_with_suspensions().
+/// A thread-safe list of the releases that Redis has not confirmed. Times come from os::time_with_suspensions().
 ///
 /// A lock operation repeats the releases of its own key, or *sweeps* the list, which includes those of other keys. A
 /// proxy or an adapter hides on which shard a key is, so a sweep can run into a hung shard. To keep the callers on the
@@ -31,7 +31,7 @@ public:
 
     static constexpr std::size_t max_size = 1'000;
 
-    /// Adds a release, unless the list is full.
+    /// Adds a release. If the list is full, the release is dropped and its lock is left to expire.
     void add(entry release, std::chrono::nanoseconds now) {
         const std::lock_guard lock{mutex_};
         entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
@@ -66,8 +66,9 @@ public:
         return true;
     }
 
-    /// `time_lost` is how long the release that has ended the sweep took to fail, or zero if none has failed.
-    /// A single slow failure causes no pause, because a gateway may have silently dropped just that connection.
+    /// Ends a sweep. If a failed release has ended it, `time_lost` is how long that request took, and otherwise it is
+    /// zero. The first slow failure does not pause sweeping, because a gateway may have silently dropped just one
+    /// socket.
     void end_sweep(std::chrono::nanoseconds time_lost, std::chrono::nanoseconds now) noexcept {
         const std::lock_guard lock{mutex_};
         next_sweep_ = now;
@@ -82,7 +83,8 @@ public:
         return entries_.empty();
     }
 
-    /// Returns a number that changes with each call of remove().
+    /// Counts the calls of remove(). By comparing two results, an attempt learns whether any thread has finished a
+    /// release in between, which may have freed the attempt's lock.
     [[nodiscard]] std::size_t finished_count() const {
         const std::lock_guard lock{mutex_};
         return finished_count_;

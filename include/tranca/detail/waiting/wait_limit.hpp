@@ -25,7 +25,8 @@ struct wait_limit {
     const std::function<milliseconds()> time_left;
     const std::function<bool()> is_stopped;
 
-    /// How long a thread may block between checks. Even a deadline needs them, because its clock may jump.
+    /// How long a thread may block before it calls the two functions again. Even a wait without a stop token has to do
+    /// so, because the clock of its deadline may jump.
     const milliseconds check_interval;
 };
 

@@ -17,8 +17,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// The pauses of a waiter for a busy lock, which are a small fraction of the time that it has waited. With exponential
-/// backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
+/// Computes the pause between two attempts on a busy lock, which grows as a small fraction of the time waited so far.
+/// With exponential backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
 class poll_schedule {
 public:
     poll_schedule(milliseconds poll, milliseconds max_poll) : shortest_(poll), longest_(max_poll) {
@@ -27,7 +27,8 @@ public:
     }
 
     [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
-        constexpr milliseconds ordinary_wait{150};  // Until then, waiters poll equally often, and have equal chances.
+        // The pause does not grow during an ordinary wait, so that all such waiters have equal chances.
+        constexpr milliseconds ordinary_wait{150};
         const auto interval = 2 * shortest_ + std::max<clock::duration>(waited - ordinary_wait, {}) / 24;
         const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
         return std::max<clock::duration>(pause, shortest_);
@@ -42,8 +43,9 @@ private:
     milliseconds longest_;
 };
 
-/// Returns for how long our threads leave a lock free after keeping it for `time_held`. If they passed it on without a
-/// break, other processes would never find it free.
+/// If the threads of one process passed a lock on without a break, other processes would never find it free. This
+/// function returns for how long they leave it free after keeping it for `time_held`. A gap that is shorter than waking
+/// a thread is rounded to zero.
 [[nodiscard]] inline clock::duration gap_for_other_processes(clock::duration time_held) noexcept {
     const auto gap = std::min<clock::duration>(time_held / 10, milliseconds{10});
     const bool outlasts_waking_up = gap > std::chrono::microseconds{100};
@@ -64,10 +66,12 @@ struct wait_terms {
     bool has_ttl = true;
 };
 
-/// Returns whether a Cluster is moving the lock's hash slot. That shows that Redis is up, as a busy lock does.
+/// Returns whether an attempt has failed because a Cluster is moving the lock's hash slot. Such a reply shows that
+/// Redis is up, so a wait goes on as it does for a busy lock.
 [[nodiscard]] inline bool is_migration(const error& failure) noexcept { return failure.reason() == errc::try_again; }
 
-/// The course of a wait, which survives an outage once an attempt has found the lock busy.
+/// Decides whether one wait goes on. If its first attempt fails, the wait ends at once. Once an attempt has found the
+/// lock busy, the wait survives temporary failures, and backs off until Redis answers again.
 class wait_policy {
 public:
     wait_policy(poll_schedule polling, bool can_reconnect, bool has_ttl)
@@ -84,6 +88,7 @@ public:
         const bool is_in_doubt = failure.in_doubt() || (outage_ && outage_->failure.in_doubt());
         const auto combined = with_effect(failure, is_in_doubt ? effect::in_doubt : effect::none);
         const bool stays_broken = !can_reconnect_ && remedy_for(failure.reason()) == remedy::reconnect;
+        // If a failed claim has taken a lock that never expires, the thread could wait for its own key forever.
         const bool may_wait_for_itself = is_in_doubt && !has_ttl_;
         if (is_migration(failure)) was_busy_ = true;
         if (!was_busy_ || !failure.temporary() || stays_broken || may_wait_for_itself) throw error{combined};
