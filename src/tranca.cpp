@@ -13,6 +13,7 @@
 #include <tranca/detail/impl/options.ipp>
 #include <tranca/detail/impl/reply.ipp>
 #include <tranca/detail/leases/claim_and_read.ipp>
+#include <tranca/detail/leases/server_primitive.ipp>
 #include <tranca/detail/leases/server_store.ipp>
 #include <tranca/detail/protocol/commands.ipp>
 #include <tranca/detail/quorum/quorum_state.ipp>
@@ -24,3 +25,4 @@
 #include <tranca/detail/system/exit_detection.ipp>
 #include <tranca/detail/system/host.ipp>
 #include <tranca/detail/util/durations.ipp>
+#include <tranca/detail/waiting/lock_wait.ipp>

@@ -12,14 +12,12 @@
 
 #include <tranca/connection.hpp>
 #include <tranca/detail/util/lock_name.hpp>
-#include <tranca/detail/waiting/wait_limit.hpp>
-#include <tranca/detail/waiting/wait_policy.hpp>
+#include <tranca/detail/waiting/lock_wait.hpp>
 #include <tranca/guard.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-class lock_wait;
 class lockable_state;
 }
 

@@ -16,7 +16,7 @@
 #include <tranca/detail/protocol/hiredis.hpp>
 #include <tranca/detail/recovery/recovery.hpp>
 #include <tranca/detail/renewal/standby_threads.hpp>
-#include <tranca/detail/waiting/local_queues.hpp>
+#include <tranca/detail/waiting/lock_wait.hpp>
 #include <tranca/event.hpp>
 #include <tranca/options.hpp>
 #include <tranca/reply.hpp>

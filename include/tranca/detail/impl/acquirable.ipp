@@ -2,8 +2,6 @@
 
 #include <tranca/acquirable.hpp>
 
-#include <tranca/detail/waiting/lock_wait.hpp>
-
 namespace tranca {
 inline namespace TRANCA_ABI {
 

@@ -8,12 +8,11 @@
 
 #include <tranca/detail/leases/server_store.hpp>
 #include <tranca/detail/util/strings.hpp>
+#include <tranca/detail/waiting/lock_wait.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
-class lock_wait;
 
 /// Sends the requests of one *claim*, which is one run of a primitive's algorithm with a new owner token. A request
 /// that times out may still run later, so the session then sends the release of that token after it, on the same
