@@ -1,5 +1,6 @@
 // What a redlock does with several masters. primitives_test.cpp runs the shared suite on a quorum of one.
 #include <span>
+#include <tranca/detail/quorum/ballot.hpp>
 
 #include "library/event_recorder.hpp"
 #include "library/library_fixture.hpp"
@@ -27,6 +28,25 @@ TEST(Tally, IsWonByMoreThanHalfOfAllMasters) {
         EXPECT_FALSE(tally_of(votes).is_won()) << votes;
     EXPECT_TRUE(tally_of("yynx?").needs_more_votes(detail::request_kind::claim));
     EXPECT_FALSE(tally_of("ynnx?").needs_more_votes(detail::request_kind::claim));
+}
+
+TEST(Ballot, CountsOnlyTheKindOfReplyThatItsRequestExpects) {
+    using detail::reply_format;
+    const auto is_yes = [](reply_format format, int type, std::string text) {
+        const auto answer = std::make_shared<redisReply>();
+        answer->type = type;
+        answer->str = text.data();
+        answer->len = text.size();
+        detail::ballot sent{{detail::request_kind::claim, format, "owner", {}}, 1};
+        sent.record(0, reply{answer});
+        return sent.result.is_won();
+    };
+    EXPECT_TRUE(is_yes(reply_format::flag, REDIS_REPLY_STATUS, "OK"));
+    EXPECT_TRUE(is_yes(reply_format::stream_id, REDIS_REPLY_STRING, "1790000000000-0"));
+    EXPECT_FALSE(is_yes(reply_format::flag, REDIS_REPLY_STRING, "1790000000000-0"));
+    EXPECT_FALSE(is_yes(reply_format::stream_id, REDIS_REPLY_STATUS, "1790000000000-0"));
+    EXPECT_FALSE(is_yes(reply_format::owner_check, REDIS_REPLY_STATUS, "OK"));
+    EXPECT_FALSE(is_yes(reply_format::owner_check, REDIS_REPLY_STRING, "1"));
 }
 
 TEST(Tally, CountsAFailureNeitherAsAnAnswerNorAsADenial) {

@@ -57,6 +57,7 @@ private:
         if (request.format == reply_format::owner_check) return vote_for(to_ownership(answer.integer()));
 
         assert(request.format == reply_format::stream_id);
+        if (answer.native_handle().type != REDIS_REPLY_STRING) throw error(errc::protocol, "expected a stream ID");
         result.highest_fence = (std::max)(result.highest_fence, fence_of(answer.text()));
         return vote::yes;
     }
