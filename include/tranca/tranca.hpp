@@ -21,9 +21,9 @@
 #include <tranca/locks/timeout_lock.hpp>
 #include <tranca/locks/px_lock.hpp>
 #include <tranca/locks/fenced_lock.hpp>
-
-// These locks meet other needs: several names, FIFO order, shared readers, and several masters.
 #include <tranca/locks/multi_lock.hpp>
+
+// These locks meet other needs: FIFO order, shared readers, and several masters.
 #include <tranca/locks/fifo_lock.hpp>
 #include <tranca/locks/read_write_lock.hpp>
 #include <tranca/locks/redlock.hpp>

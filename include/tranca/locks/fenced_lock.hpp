@@ -64,8 +64,8 @@ private:
         return true;
     }
 
-    // If the application's client has resent a claim, checking the owner is not enough, because a guard needs a fencing
-    // token.
+    // The default confirm_claim() only checks the owner, which yields no fencing token. A repeated claim finds its own
+    // owner token, and returns a fencing token.
     bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return try_claim(redis, owner);
     }

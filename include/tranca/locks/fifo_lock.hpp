@@ -21,18 +21,19 @@ inline namespace TRANCA_ABI {
 /// if (auto held = invoices.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
-/// try_acquire() never passes the queue, and a wait that is shorter than the queue never succeeds. At most a quarter of
+/// try_acquire() never passes the queue, and a wait that times out loses its place. At most a quarter of
 /// a connection's contexts block, and such a wait checks its stop token every 150 ms. Other waiters poll, as do all
 /// that use the application's own context, pool or client.
 ///
 /// The threads of a connection take their tickets one after another, each dated back to the start of its wait. If holds
-/// are shorter than a round trip, another connection can get in between. A blocked waiter notices within 700 ms that
+/// are shorter than a round trip, another connection can get in between. A blocked waiter notices within 750 ms that
 /// the lease of a crashed holder has expired.
 ///
 /// Its fencing tokens are in sequence with those of a fenced_lock. Other locks of the same name exclude it, but ignore
 /// the queue and wake nobody.
 ///
-/// **Failure mode:** a waiter that is killed, paused or cut off stalls the lock for up to about two seconds.
+/// **Failure mode:** a waiter that is killed, paused or cut off stalls the other waiters for up to about two seconds.
+/// try_acquire() drops no expired ticket, so it can find the lock busy for up to three.
 ///
 /// Threads may share an object of this class.
 ///
@@ -59,9 +60,8 @@ private:
     // 1. Claim without a ticket, as try_acquire() does. writer_claim_script() grants the lock if it is free and nobody
     //    waits. A thread skips this step if other threads of its connection have just found the lock busy.
     // 2. Wait behind the connection's other threads, and then create a ticket.
-    // 3. Claim with the ticket. writer_ticket_claim_script() adds it to the queue or renews it, drops the expired
-    // tickets
-    //    of dead waiters from the front, and grants the lock if it is free and the ticket is the first.
+    // 3. Claim with the ticket. writer_ticket_claim_script() adds or renews the ticket, drops the expired tickets of
+    //    dead waiters from the front, and grants the lock if the lock is free and the ticket is first.
     // 4. Block in BLPOP until a release wakes the ticket or its renewal is due, and go back to step 3.
     //
     // The guard releases with writer_release_script(), a check-and-delete that wakes the next waiter but does not hand
@@ -72,8 +72,8 @@ private:
         return id.has_value();
     }
 
-    // If the application's client has resent a claim, checking the owner is not enough, because a guard needs a fencing
-    // token.
+    // The default confirm_claim() only checks the owner, which yields no fencing token. A repeated claim finds its own
+    // owner token, and returns a fencing token.
     bool confirm_claim(detail::claim_requests& redis, const std::string& owner) const override {
         return try_claim(redis, owner);
     }

@@ -25,8 +25,7 @@ private:
     // ahead of it. Its scripts are in detail/fifo/fifo_scripts.hpp:
     //
     // - reader_claim_script() and reader_ticket_claim_script() add the reader's lease to a sorted set, and set the
-    // lock's key
-    //   to "readers", which keeps writers out.
+    //   lock's key to "readers", which keeps writers out.
     // - reader_extension_script() extends that lease.
     // - reader_release_script() removes it. The last reader deletes the lock's key, and wakes the next waiter.
     bool try_claim(detail::claim_requests& redis, const std::string& owner) const override {

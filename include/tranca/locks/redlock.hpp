@@ -26,9 +26,9 @@ inline namespace TRANCA_ABI {
 /// elsewhere.
 ///
 /// The lock is busy if a majority answers without granting it, and it is an error if no majority answers. Its guards
-/// reject commit() and transaction(). Extend a detached token while a tenth of its TTL is left, because that is how
-/// long the masters have to confirm it before extend() counts the lock as lost. Do not rely on a token after its
-/// release() has failed, because the quorum repeats that release.
+/// reject commit() and transaction(). Extend a detached token while at least a tenth of its TTL is left, because that
+/// is how long the masters have to confirm it before extend() counts the lock as lost. Do not rely on a token after its
+/// release() has failed, because the quorum repeats that release with its next request.
 ///
 /// Rivals that ask at the same moment can split the vote so that nobody wins. try_acquire() then votes again after a
 /// short pause, up to five times in all, so it is unlikely but possible that all of them find a free lock busy.
@@ -49,7 +49,7 @@ public:
     ///
     /// @param masters The quorum to use, of which this object and its guards keep a copy.
     /// @param name A non-empty name, which is appended to the key prefix.
-    /// @param options The TTL and related settings. The margin is the allowance for clock drift.
+    /// @param options The TTL and related settings. The margin adds to a built-in allowance of 0.1% for clock drift.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     redlock(const quorum& masters, detail::lock_name name, const lock_options& options = {})
         : acquirable(std::make_shared<detail::majority_store>(masters.state_, name, options),

@@ -26,8 +26,8 @@ inline namespace TRANCA_ABI {
 /// if (auto permit = calls.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
-/// The guard needs no lock. As for a fair_semaphore, it releases with `remove_permit` and extends with
-/// `refresh_permit`. Both scripts are in detail/leases/permit_store.hpp.
+/// Releasing and extending do not take the px_lock. As for a fair_semaphore, the guard releases with `remove_permit`
+/// and extends with `refresh_permit`. Both scripts are in detail/leases/permit_store.hpp.
 ///
 /// **Failure mode:** a client that crashes while it holds the px_lock makes the semaphore busy until the lock expires.
 /// A fast clock also still expires the permits of others. atomic_semaphore fixes both.
@@ -96,7 +96,8 @@ private:
 
     // Returns an empty guard if the semaphore is full, and std::nullopt if only the lock is busy.
     std::optional<guard> attempt_under_lock() const {
-        // Counting is followed by the connection's unconfirmed releases, which may free a permit.
+        // After counting, the connection resends its failed releases. If any has finished, a permit may be free
+        // although the count said otherwise.
         const auto earlier_releases = store().unconfirmed().finished_count();
         const bool is_full = count_free_permits() == 0;
         const bool may_be_free_now = store().unconfirmed().finished_count() != earlier_releases;

@@ -1,7 +1,7 @@
 #pragma once
 
-// All that fifo_lock and read_write_lock do on the server, as Lua scripts: first the queue, then the claim and release
-// of a writer, and then those of a reader. A fifo_lock is a *writer*. locks/fifo_lock.hpp gives the steps of a wait.
+// The Lua scripts that are specific to fifo_lock and read_write_lock: first those of the queue, then those of a writer,
+// and then those of a reader. A fifo_lock is a *writer*. locks/fifo_lock.hpp gives the steps of a wait.
 //
 // A *ticket* is the place of one wait in the queue. It is a random string that begins with "r" for a reader or "w" for
 // a writer. The scripts use these keys, in which all times are milliseconds on the server's clock:
@@ -16,8 +16,10 @@
 // The queue only decides who may claim a free lock, so it cannot affect mutual exclusion.
 //
 // A claim returns a string if it has granted the lock. Otherwise, it returns a pair: the number of tickets ahead, and 1
-// if the waiter can be woken. A release or extension returns an `ownership`. The scripts avoid options such as ZADD LT,
-// so that the tests run on the Redis 6.0 of Ubuntu 22.04.
+// if the waiter can be woken. Without a ticket, that pair is always {0, 0}. Both kinds of claim declare the same four
+// keys, so that an ACL or a Cluster treats them alike. A release or extension returns an `ownership`.
+//
+// The scripts avoid options such as ZADD LT, so that the tests run on the Redis 6.0 of Ubuntu 22.04.
 
 #include <string>
 #include <string_view>
@@ -32,7 +34,8 @@ namespace detail {
 // ---- The queue
 
 /// A ticket expires unless its waiter renews it within this time. A dead waiter therefore stalls the lock only until
-/// the next waiter drops its ticket, or until the keys of the queue expire if nobody else waits.
+/// the next waiter drops its ticket, or until the keys of the queue expire if nobody else waits. All clients of a lock
+/// must agree on this value, because each expires the tickets of the others.
 inline constexpr milliseconds ticket_lifetime{1'500};
 
 /// A waiter claims at least this often, because each claim renews its ticket. A ticket survives one missed renewal.
@@ -59,9 +62,8 @@ end
 ///
 /// 1. add_or_renew() scores the ticket by the start of its wait. The client says how long it has `waited`, so a ticket
 ///    that arrives late or has expired still gets its rightful place.
-/// 2. drop_expired() removes the tickets of dead waiters from the front, and wakes whoever is first then. It stops at
-/// the
-///    caller's own ticket at the latest. math.abs() covers a server clock that was set back.
+/// 2. drop_expired() removes the tickets of dead waiters from the front, and if there were any, wakes the new front.
+///    The loop ends at the caller's fresh ticket at the latest. math.abs() covers a server clock that was set back.
 /// 3. reset_wake_list() discards earlier wake-ups, which would end the next BLPOP at once. Its RPUSH tests whether the
 ///    server permits waking, because an ACL or a proxy may not. The waiter then has to poll.
 [[nodiscard]] inline std::string ticket_functions() {
@@ -123,8 +125,9 @@ if rank == 0 then pcall(wake, queue) end
 
 // ---- Writers
 //
-// set_with_fence() is the SET NX PX of a fenced_lock, which returns the stream ID for a fencing token. A claim finds
-// its own owner token in the lock if the application's client has sent it twice, and then succeeds.
+// set_with_fence() from protocol/fence.hpp takes the lock as a fenced_lock does, and returns the stream ID for a
+// fencing token. A claim finds its own owner token in the lock if the application's client has sent it twice, and then
+// succeeds.
 
 /// Takes the lock if it is free and nobody waits. Redis hashes the text of every script that it receives, so this short
 /// script keeps an uncontended lock cheap.
@@ -171,8 +174,9 @@ return deleted
 
 // ---- Readers
 //
-// A lease counts only while `lock` contains "readers". If that key is deleted, all readers have lost the lock. A claim
-// that finds it missing therefore clears `readers`, because setting it again would otherwise revive their leases.
+// A lease counts only while `lock` contains "readers". If that key is deleted, all readers have lost the lock. A
+// reader's claim that finds `lock` missing therefore clears `readers`. Otherwise, setting `lock` again would revive the
+// old leases.
 
 /// Defines set_lease() in Lua, which adds or extends a reader, and keeps both keys until the longest lease ends.
 inline constexpr std::string_view reader_functions = R"lua(

@@ -28,7 +28,8 @@ public:
         : lock_wait(store.waiters(), terms, limit), store_(store) {}
 
     /// Withdraws the ticket of a wait that has timed out or was canceled. Only afterward does the destructor of the
-    /// base class let the next thread of the local queue take a ticket.
+    /// base class let the next thread of the local queue take a ticket. A granted claim has already removed the ticket,
+    /// and after a failed claim it is left to expire.
     ~fifo_wait() override {
         if (status_ == ticket_status::none || status_ == ticket_status::unconfirmed) return;
         try {
@@ -82,6 +83,8 @@ private:
     // Blocks until the ticket is woken or has to be renewed, or the wait is canceled. Returns false if the thread has
     // to poll instead, because the deadline is too near for the server's timer, no context can be spared, or BLPOP
     // fails.
+    //
+    // BLPOP can end up to block_overrun (100 ms) after its timeout, which delays a renewal or a cancellation.
     //
     // The next claim is not pipelined behind BLPOP. If it were, a process that is paused while it waits would get the
     // lock, and keep it for a whole TTL.

@@ -61,7 +61,8 @@ TRANCA_INLINE std::optional<detail::commit_outcome> guard::send_transaction(cons
 // 5. If no attempt gets through, the lock remains until its TTL ends, or forever if it has none.
 //
 // A redlock uses neither `recovery` nor that list. Its store retries in quorum/majority_store.hpp, and the thread of
-// each master resends its own failed releases (quorum/link_policy.hpp).
+// each master resends its failed releases with its next request (quorum/link_policy.hpp), so an idle quorum resends
+// nothing.
 TRANCA_INLINE release_result guard::release() noexcept {
     if (is_released()) return release_result::not_held;
     const bool is_in_time = *this || lease_.state == lease_state::unconfirmed_in_time;

@@ -32,7 +32,7 @@ inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Calls `operation`, and calls it once more after a temporary failure that is in doubt, meaning that the requests may
-/// have run. That happens when a gateway has dropped the connections. If the retry fails too, its error is always in
+/// have run. Examples are a timeout and a dropped connection. If the retry fails too, its error is always in
 /// doubt, because the first call may have taken effect.
 template <class Operation>
 auto with_one_retry(const Operation& operation) {
@@ -76,7 +76,7 @@ public:
         throw with_effect(failure, effect::none);
     }
 
-    // The link to each master repeats its own failed releases.
+    // The link to each master keeps its own failed releases, and repeats them with its next request.
     void release_later(const std::string& /*owner*/) const noexcept override {}
     bool has_unconfirmed_releases() const override { return false; }
 

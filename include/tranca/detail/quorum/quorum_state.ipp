@@ -10,7 +10,7 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// How long a master may lag before a claim or release goes on without it.
+/// The fixed part of how long a master may lag before a claim or release goes on without it.
 inline constexpr milliseconds quorum_patience{50};
 
 struct quorum_state::links {

@@ -81,7 +81,7 @@ struct tally {
     }
 
     std::vector<vote> votes;
-    std::vector<std::optional<error>> failures;  ///< By master. Empty for a request that its link has dropped.
+    std::vector<std::optional<error>> failures;  ///< The error of each failed master, if there is one.
     std::uint64_t highest_fence = 0;             ///< The largest fencing token that a master has proposed.
     bool has_other_owner = false;                ///< Whether any master has reported that the key has another owner.
 };

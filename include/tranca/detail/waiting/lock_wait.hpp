@@ -5,8 +5,8 @@
 // but leaves the decisions to two state machines:
 //
 // - wait_policy.hpp is about one thread: how long it pauses, and whether a failure ends its wait.
-// - queue_policy.hpp is about all threads of a connection, which wait in a *local queue* so that only one of them
-// polls.
+// - queue_policy.hpp is about all threads of a connection. Those that want the same lock form a *local queue*, in which
+//   only the front polls.
 
 #include <memory>
 #include <mutex>
@@ -28,7 +28,6 @@ struct local_queues {
     ~local_queues();
 
     void on_release_sent(const std::vector<std::string>& keys) noexcept;
-
     void on_release_answered(const std::vector<std::string>& keys) noexcept;
 
     std::mutex mutex;
@@ -52,7 +51,7 @@ public:
 
     [[nodiscard]] bool has_time_left() const { return limit_.time_left() > milliseconds::zero(); }
 
-    /// Lengthens the next pause, with which a redlock backs off after a split vote.
+    /// Makes the next pause last `at_least`. A redlock uses this to back off after a split vote.
     void delay_next_poll(clock::duration at_least) noexcept { delay_ = at_least; }
 
     void on_acquired() noexcept { state_ = state::acquired; }

@@ -56,8 +56,8 @@ private:
 /// others.
 struct wait_terms {
     const std::vector<std::string>& keys;
-    /// How many threads the local queue expects to acquire together, which is 1 for a lock and the limit of a
-    /// semaphore.
+    /// How many threads the local queue expects to acquire together: 1 for an exclusive lock, the limit for a
+    /// semaphore, and a few for a read_lock.
     std::int64_t group_size;
     poll_schedule polling;
     int max_requests;           ///< The number of requests that the connection can make at once.
