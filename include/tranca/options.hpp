@@ -80,7 +80,7 @@ struct connection_options {
 
 /// Configures a naive_lock, which has no TTL.
 struct naive_lock_options {
-    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    std::string prefix = "lock:";         ///< Precedes the name in the key. For a namespace, use "staging:lock:".
     timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
     timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
@@ -90,7 +90,7 @@ struct lock_options {
     timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
     std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
     timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
-    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    std::string prefix = "lock:";         ///< Precedes the name in the key. For a namespace, use "staging:lock:".
     timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
 };
 

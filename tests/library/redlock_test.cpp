@@ -1,5 +1,6 @@
 // What a redlock does with several masters. primitives_test.cpp runs the shared suite on a quorum of one.
 #include <span>
+
 #include <tranca/detail/quorum/ballot.hpp>
 
 #include "library/event_recorder.hpp"

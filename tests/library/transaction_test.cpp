@@ -69,6 +69,31 @@ TYPED_TEST(GuardTransaction, CommitsOnceAndReleases) {
     EXPECT_THROW(this->commit(), lease_lost);
 }
 
+TYPED_TEST(GuardTransaction, RejectsACommitThatWritesToTheLocksOwnKey) {
+    for (const auto& write : command_list{{"set", lock_key, 1},
+                                          {"MSET", "b", 1, lock_key, 2},
+                                          {"RENAME", "a", lock_key},
+                                          {"SUNIONSTORE", lock_key, "b"}}) {
+        const command_list commands{{"INCR", "a"}, write};
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "staging:lock:", [&] { return this->commit(commands); }));
+    }
+    EXPECT_EQ(this->proxy.commands(named("EVAL")), 0U);
+    EXPECT_TRUE(this->is_held());
+}
+
+TYPED_TEST(GuardTransaction, CommitsCommandsThatStoreNothingInTheLocksOwnKey) {
+    const auto replies =
+        this->commit({{"GET", lock_key}, {"SET", "a", lock_key}, {"PEXPIRE", lock_key, 5'000}, {"DEL", lock_key}});
+    EXPECT_EQ(replies[0].text(), this->held.owner_token());
+    EXPECT_THAT(this->raw.keys(), ElementsAre("a"));
+}
+
+TYPED_TEST(GuardTransaction, MayHandTheLockOverInATransaction) {
+    this->transaction({{"SET", lock_key, "successor"}, {"PEXPIREAT", lock_key, "4000000000000"}});
+    EXPECT_EQ(this->held.release(), release_result::taken);
+    EXPECT_EQ(this->raw.get(lock_key), "successor");
+}
+
 TYPED_TEST(GuardTransaction, WritesNothingIfTheLockIsGone) {
     this->raw.set(lock_key, "another holder");
     EXPECT_THROW(this->commit(), lease_lost);

@@ -71,6 +71,20 @@ TRANCA_INLINE ownership server_store::run_script(const arguments& eval, const se
     }
 }
 
+// A commit ends by deleting the keys of its lock, so whatever its commands have stored in those keys would be lost.
+inline void reject_writes_to_lock(const std::vector<command_words>& commands,
+                                  const std::vector<std::string>& lock_keys) {
+    for (const auto& command : commands) {
+        const auto written = keys_written_by(command);
+        const auto found = std::find_first_of(written.begin(), written.end(), lock_keys.begin(), lock_keys.end());
+        if (found == written.end()) continue;
+        throw error(errc::invalid_argument,
+                    printable(command.front(), 30) + " writes to \"" + printable(*found) +
+                        "\", which is the lock's own key and is deleted by commit(); the prefix option replaces "
+                        "\"lock:\", so use a prefix such as \"staging:lock:\", or another name for the lock");
+    }
+}
+
 TRANCA_INLINE prepared_transaction server_store::prepare_transaction(const std::string& owner,
                                                                      const std::vector<command_words>& commands,
                                                                      bool releases) const {
@@ -78,6 +92,7 @@ TRANCA_INLINE prepared_transaction server_store::prepare_transaction(const std::
     auto wake = wake_up_after_commit();
     scripted_transaction request{
         commands, keys, {owner, releases ? "release" : "keep", std::to_string(keys.size()), wake.queue_suffix}};
+    if (releases) reject_writes_to_lock(commands, keys);
     if (redis.may_resend())
         throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
     const auto has_hash_tag = [](const std::string& each) { return each.find('{') != std::string::npos; };

@@ -110,6 +110,16 @@ namespace detail {
     return keys;
 }
 
+/// Returns the keys in which a command may store data. Reading, deleting and changing a TTL store nothing.
+[[nodiscard]] inline command_words keys_written_by(const command_words& command) {
+    const auto name = command.front();
+    if (only_reads(name) || is_one_of(name, {"OBJECT", "MEMORY", "TOUCH", "SPUBLISH"})) return {};
+    if (is_one_of(name, {"DEL", "UNLINK", "GETDEL", "DELEX", "DELIFEQ"})) return {};
+    if (is_one_of(name, {"EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "PERSIST", "GETEX"})) return {};
+    if (is_one_of(name, {"COPY", "RENAME", "RENAMENX"})) return slice(command, 2, 1);
+    return keys_of(command);
+}
+
 /// Returns the key that selects the Cluster node for a command, or an empty string if it has none.
 [[nodiscard]] inline std::string_view routing_key_of(const command_words& command) {
     const auto keys = keys_of(command);
