@@ -6,6 +6,7 @@
 #include <functional>
 #include <initializer_list>
 #include <memory>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -30,6 +31,21 @@ struct master_list : std::vector<connection> {
     master_list(const Range& masters) : vector(std::begin(masters), std::end(masters)) {}
 };
 
+/// One master in a braced list. Unlike a connection, it converts implicitly from a URL.
+struct listed_master {
+    template <class Master, class = std::enable_if_t<std::is_constructible_v<connection, const Master&>>>
+    listed_master(const Master& master) : server(master) {}
+
+    connection server;
+};
+
+[[nodiscard]] inline master_list to_master_list(std::initializer_list<listed_master> masters) {
+    master_list result;
+    for (const auto& each : masters)
+        result.push_back(each.server);
+    return result;
+}
+
 }  // namespace detail
 
 /// The masters of a redlock, usually five, which must be the same in all processes and must not replicate each other.
@@ -49,6 +65,9 @@ public:
     ///     Sentinel or Cluster, or if an adapter is single-threaded or may resend. A bad URL throws as for a
     ///     connection.
     explicit quorum(const detail::master_list& masters) : state_(std::make_shared<detail::quorum_state>(masters)) {}
+
+    /// Creates a quorum as the previous constructor does, from a single pair of braces as in `quorum{a, b, c}`.
+    explicit quorum(std::initializer_list<detail::listed_master> masters) : quorum(detail::to_master_list(masters)) {}
 
     /// Creates another handle to the same masters. A move copies too, so a quorum is never empty.
     quorum(const quorum&) = default;

@@ -157,9 +157,10 @@ TEST_F(Redlock, RejectsBadMastersBeforeConnecting) {
 
 TEST_F(Redlock, TakesTwoUrlsInBracesForTwoMasters) {
     const auto a = nodes[0].server.url(), b = nodes[1].server.url();
-    for (const auto& two : {quorum{{a.c_str(), b.c_str()}}, quorum({a.c_str(), b.c_str()}), quorum{{a, b.c_str()}},
-                            quorum{{connection{a}, connection{b}}}, quorum{std::vector{a, b}},
-                            quorum{std::array{a.c_str(), b.c_str()}}}) {
+    for (const auto& two :
+         {quorum{{a.c_str(), b.c_str()}}, quorum({a.c_str(), b.c_str()}), quorum{{a, b.c_str()}},
+          quorum{{connection{a}, connection{b}}}, quorum{std::vector{a, b}}, quorum{std::array{a.c_str(), b.c_str()}},
+          quorum{a, b}, quorum{a.c_str(), b.c_str()}, quorum{connection{a}, b}}) {
         const auto held = redlock{two, "thing"}.acquire();
         EXPECT_EQ(keys(), "11000");
     }
