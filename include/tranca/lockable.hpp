@@ -19,6 +19,7 @@ inline namespace TRANCA_ABI {
 
 class counting_semaphore;
 class read_lock;
+class read_write_lock;
 
 /// Adapts a lock for std::lock_guard, std::unique_lock and std::scoped_lock. Those cannot extend a lease, so the
 /// adapter renews it with a renewing_guard.
@@ -65,6 +66,9 @@ public:
         static_cast<void>(&detail::os::is_loading_thread_watched<Lock>);
         state_ = new detail::lockable_state{std::make_unique<Lock>(std::move(primitive))};
     }
+
+    /// Deleted because only one side of a read_write_lock is exclusive.
+    explicit lockable(const read_write_lock&) = delete;  // Pass its write() side, and use guards for read().
 
     lockable(const lockable&) = delete;
     lockable& operator=(const lockable&) = delete;

@@ -159,6 +159,12 @@ TEST_F(Connection, ReportsAFailedHandshake) {
     EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
 }
 
+TEST_F(Connection, SaysToRemoveAPasswordThatTheServerDoesNotHave) {
+    const auto failure = error_of([&] { connection{{.port = server.port(), .password = "s3cret"}}.connect(); });
+    EXPECT_EQ(failure.reason(), errc::authentication);
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr("remove the password"), Not(HasSubstr("s3cret"))));
+}
+
 TEST_F(Connection, NeedsNoPermissionForPing) {
     const acl_user user{server, "no-ping", {"~*", "+@all", "-ping"}};
     connection limited{user.url()};

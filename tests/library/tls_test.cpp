@@ -41,7 +41,8 @@ TEST(Tls, IsNotSkippedForSentinelOrClusterIfTheBuildLacksIt) {
 TEST(Tls, SaysWhatToInstallIfTheBuildLacksIt) {
     const auto failure = error_of([] { connection{"rediss://:s3cret@h"}; });
     EXPECT_EQ(failure.reason(), errc::tls_failed);
-    EXPECT_THAT(failure.what(), AllOf(HasSubstr("hiredis 1.x"), HasSubstr("HIREDIS_ROOT"), Not(HasSubstr("s3cret"))));
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr("libssl-dev"), HasSubstr("hiredis 1.x"), HasSubstr("HIREDIS_ROOT"),
+                                      Not(HasSubstr("s3cret"))));
 }
 
 #else

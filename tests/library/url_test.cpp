@@ -135,8 +135,9 @@ TEST(Url, SetsTheOptionsOfAConnection) {
 
 TEST(Url, ExplainsWhatIsMalformed) {
     expect_malformed("redis://, rediss://, valkey://",
-                     {"", "redis", "rediss:secret@h:6379", "h:6379/5", "http://h", "redis:/h", "redis:h", "REDIS://h",
+                     {"redis", "rediss:secret@h:6379", "h:6379/5", "http://h", "redis:/h", "redis:h", "REDIS://h",
                       "://h", "//h", " redis://h", "redis+socket:///a", "unix:/a"});
+    expect_malformed("empty or unset; pass a URL such as", {""});
     expect_malformed("host is missing", {"redis://", "redis:///5", "redis://:6379", "redis://u:p@", "redis://[]",
                                          "redis-sentinel:///m", "redis-sentinel://s1,,s2/m", "redis-sentinel://s1,/m",
                                          "redis-cluster://", "redis-cluster://n1,"});

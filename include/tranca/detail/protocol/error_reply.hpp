@@ -23,14 +23,18 @@ inline constexpr std::string_view script_aborted_by_migration = "to access a non
 /// Redis sends this instead of NOAUTH for a command that is too long to parse before AUTH.
 inline constexpr std::string_view too_long_without_auth = "ERR Protocol error: unauthenticated";
 
+/// A server without a password rejects AUTH with the first phrase, and an older server or a proxy with the second.
+inline constexpr std::string_view no_password_configured = "without any password configured";
+inline constexpr std::string_view no_password_set = "no password is set";
+
 // These errors all begin with "ERR", so only their text identifies them.
 inline constexpr std::pair<std::string_view, errc> error_phrases[]{
     {"max number of clients", errc::max_clients},
     {"max concurrent connections", errc::max_clients},
     {too_long_without_auth, errc::authentication},
     {"invalid password", errc::authentication},
-    {"without any password configured", errc::authentication},
-    {"no password is set", errc::authentication},
+    {no_password_configured, errc::authentication},
+    {no_password_set, errc::authentication},
     {script_aborted_by_migration, errc::try_again},
     // An ACL denial inside a script has the first wording up to Redis 7.0, and the second in Redis 7.2+ and Valkey.
     {"user executing the script can't", errc::no_permission},

@@ -2,6 +2,10 @@
 
 // Turns tls_options into the objects of OpenSSL. Each function takes the name of the server for its errors.
 
+#if !__has_include(<openssl/ssl.h>)
+#error "TRANCA_WITH_TLS needs the headers of OpenSSL (Debian, Ubuntu: libssl-dev)"
+#endif
+
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>

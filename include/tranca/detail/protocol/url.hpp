@@ -108,6 +108,8 @@ struct url_parts {
 
 /// Throws errc::invalid_url if the URL is malformed.
 [[nodiscard]] inline url_parts split_url(std::string_view url) {
+    if (url.empty())
+        reject_url("it is empty or unset; pass a URL such as redis://localhost, or set the variable that holds it");
     url_parts parts;
     parts.scheme = take_scheme(url);
     auto authority = take_until(url, "/?#");

@@ -90,6 +90,10 @@ inline void handshake(redisContext& context, const connection_options& options, 
             const auto message = replies[i].text();
             if (name == "PING") return check_pong(replies[i]);
             if (name == "SELECT") throw to_error(message + " (selecting database " + database + ")");
+            if (contains_words(message, no_password_configured) || contains_words(message, no_password_set))
+                throw error(errc::authentication,
+                            "AUTH failed because the server has no password; remove the password from the URL or the "
+                            "options, or set requirepass on the server");
             // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
             const auto first_word = printable(message.substr(0, message.find(' ')));
             throw error(classify_error_reply(message), "AUTH failed with " + first_word);

@@ -108,11 +108,11 @@ inline constexpr const char* tls_remedy = "build tranca with TLS as in docs/inst
 inline void clear_tls_errors() noexcept {}
 
 [[nodiscard]] inline tls_connector make_tls_connector(const connection_options&, const std::string& server) {
-    throw error(
-        errc::tls_failed,
-        server +
-            ": this build has no TLS, which needs OpenSSL and hiredis 1.x with hiredis_ssl; run CMake with "
-            "-DHIREDIS_ROOT=<its prefix>, or see docs/installation.md#tls for the recipe and the compiler flags");
+    throw error(errc::tls_failed,
+                server +
+                    ": this build has no TLS; install OpenSSL's headers (Debian, Ubuntu: libssl-dev) and run CMake "
+                    "again, with -DHIREDIS_ROOT=<prefix> unless the system has hiredis 1.x with hiredis_ssl; "
+                    "docs/installation.md#tls has the recipe, and the flags for a build without CMake");
 }
 
 #endif
