@@ -167,6 +167,17 @@ TEST_F(FifoLock, PausesBlockingOnlyAfterTwoFailuresInARow) {
     EXPECT_TRUE(promptly(wait));
 }
 
+TEST_F(FifoLock, EndsATimedWaitWithinThreeTimeoutsOfItsDeadline) {
+    const fifo_lock with_defaults{connection{server.url()}, "thing"};
+    const auto start = clock::now();
+    auto wait = std::async(std::launch::async, [&] { return with_defaults.try_acquire_for(600ms); });
+    ASSERT_TRUE(comes_to_have_tickets(1));
+    std::this_thread::sleep_for(100ms);
+    const auto stall = frozen(server);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return wait.get(); }));
+    EXPECT_LT(clock::now() - start, 600ms + 3 * default_timeout + 500ms);
+}
+
 TEST_F(FifoLock, StopsBlockingIfTheServerRefusesAnotherContext) {
     const auto full = too_many_clients(server);
     auto wait = enqueue(rival);
