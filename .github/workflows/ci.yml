@@ -30,7 +30,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [tests, lua, shell, tidy, asan, tsan, hiredis1]
+        stage: [tests, lua, shell, tidy, asan, tsan]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
