@@ -5,7 +5,7 @@ namespace {
 
 struct example {
     std::string name;
-    enum { program, snippet } kind;
+    std::string program;  // Equal to the name, unless the example is a snippet.
 };
 
 const example examples[] = {
@@ -16,9 +16,9 @@ class DocumentedExample : public redis_fixture, public ::testing::WithParamInter
 protected:
     [[nodiscard]] std::vector<std::string> command_line() const {
         const std::string directory = TRANCA_EXAMPLE_DIRECTORY "/";
-        const auto& [name, kind] = GetParam();
+        const auto& [name, program] = GetParam();
         const auto port = std::to_string(server.port());
-        if (kind == example::snippet) return {directory + "snippets", port, name};
+        if (program != name) return {directory + program, port, name};
         return {directory + name, port};
     }
 };

@@ -8,6 +8,7 @@
 #include <iostream>
 #include <map>
 #include <string>
+#include <thread>
 
 #include <tranca/tranca.hpp>
 
@@ -31,6 +32,9 @@ struct snippet_context {
     std::string password{};
     std::string url = "redis://" + host + ":" + std::to_string(port);
     tranca::connection connection{host, port};
+#if __cplusplus >= 202002L
+    std::stop_token stop_token{};
+#endif
 };
 
 inline std::map<std::string, void (*)(int port)> snippets;
