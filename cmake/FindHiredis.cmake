@@ -80,6 +80,11 @@ if(NOT HIREDIS_INCLUDE_DIR)
   find_path(HIREDIS_INCLUDE_DIR hiredis/hiredis.h ${_hiredis_where} PATH_SUFFIXES include
             DOC "Directory that contains hiredis/hiredis.h")
 endif()
+# A project's own find module may have set the same variable to the hiredis/ directory itself.
+set(_hiredis_include "${HIREDIS_INCLUDE_DIR}")
+if(NOT EXISTS "${_hiredis_include}/hiredis/hiredis.h")
+  string(REGEX REPLACE "/hiredis/?$" "" _hiredis_include "${_hiredis_include}")
+endif()
 
 # hiredis_ssl is a target of the parent project, or a file beside hiredis. Any other would belong to another version.
 _hiredis_target(_hiredis_own_ssl hiredis::hiredis_ssl hiredis_ssl)
@@ -100,7 +105,7 @@ endif()
 mark_as_advanced(HIREDIS_INCLUDE_DIR HIREDIS_LIBRARY HIREDIS_SSL_LIBRARY)
 
 set(Hiredis_ssl_FOUND FALSE)
-if(HIREDIS_SSL_LIBRARY AND EXISTS "${HIREDIS_INCLUDE_DIR}/hiredis/hiredis_ssl.h")
+if(HIREDIS_SSL_LIBRARY AND EXISTS "${_hiredis_include}/hiredis/hiredis_ssl.h")
   set(Hiredis_ssl_FOUND TRUE)
 endif()
 
@@ -108,7 +113,7 @@ set(Hiredis_VERSION "")
 if(HIREDIS_INCLUDE_DIR)
   foreach(_hiredis_part MAJOR MINOR PATCH)
     set(_hiredis_line "")
-    file(STRINGS "${HIREDIS_INCLUDE_DIR}/hiredis/hiredis.h" _hiredis_line
+    file(STRINGS "${_hiredis_include}/hiredis/hiredis.h" _hiredis_line
          REGEX "^#define[ \t]+HIREDIS_${_hiredis_part}[ \t]+[0-9]+")
     string(REGEX MATCH "[0-9]+" _hiredis_number "${_hiredis_line}")
     string(APPEND Hiredis_VERSION "${_hiredis_number}.")
@@ -135,7 +140,7 @@ if(Hiredis_FOUND AND NOT TARGET Hiredis::hiredis)
     set_property(TARGET Hiredis::hiredis PROPERTY IMPORTED_LOCATION "${HIREDIS_LIBRARY}")
     set_property(TARGET Hiredis::hiredis PROPERTY INTERFACE_LINK_LIBRARIES $<$<PLATFORM_ID:Windows>:ws2_32>)
   endif()
-  set_property(TARGET Hiredis::hiredis PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${HIREDIS_INCLUDE_DIR}")
+  set_property(TARGET Hiredis::hiredis PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${_hiredis_include}")
 endif()
 if(Hiredis_FOUND AND Hiredis_ssl_FOUND AND NOT TARGET Hiredis::ssl)
   if(_hiredis_own_ssl)
@@ -149,6 +154,7 @@ endif()
 
 unset(_hiredis_directory)
 unset(_hiredis_file)
+unset(_hiredis_include)
 unset(_hiredis_is_imported)
 unset(_hiredis_own)
 unset(_hiredis_own_ssl)

@@ -6,7 +6,6 @@ set(tranca_package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/tranca")
 
 install(TARGETS tranca_header_only tranca EXPORT tranca_targets INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 install(DIRECTORY include/tranca TYPE INCLUDE FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp")
-install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN "*.md" PATTERN site EXCLUDE)
 install(
   EXPORT tranca_targets
   NAMESPACE tranca::
@@ -25,8 +24,8 @@ if(TRANCA_HAS_TLS)
   set(TRANCA_PC_REQUIRES "hiredis_ssl, openssl,")
 endif()
 
-configure_package_config_file(cmake/tranca-config.cmake.in "${PROJECT_BINARY_DIR}/package/tranca-config.cmake"
-                              INSTALL_DESTINATION "${tranca_package_dir}" NO_SET_AND_CHECK_MACRO)
+# configure_package_config_file() would make the package overwrite the PACKAGE_PREFIX_DIR of one that depends on tranca.
+configure_file(cmake/tranca-config.cmake.in "${PROJECT_BINARY_DIR}/package/tranca-config.cmake" @ONLY)
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/package/tranca-config-version.cmake"
                                  COMPATIBILITY SameMajorVersion)
 install(
@@ -59,6 +58,13 @@ else()
 endif()
 configure_file(cmake/tranca.pc.in "${PROJECT_BINARY_DIR}/package/tranca.pc" @ONLY)
 install(FILES "${PROJECT_BINARY_DIR}/package/tranca.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+
+# In a subproject, the documentation directory and the CPack configuration belong to the parent project.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN "*.md" PATTERN site EXCLUDE)
 
 # `cmake/scripts/build package --target package` builds a Debian package with the library and its headers.
 set(CPACK_GENERATOR DEB)

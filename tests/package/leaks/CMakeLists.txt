@@ -1,0 +1,21 @@
+# A project whose own settings must survive add_subdirectory(tranca) or find_package(tranca). It is only configured.
+cmake_minimum_required(VERSION 3.22)
+project(parent LANGUAGES CXX)
+include(GNUInstallDirs)
+set(CMAKE_MODULE_PATH /parent)
+set(PACKAGE_PREFIX_DIR /parent)
+
+if(TRANCA_SOURCE_DIR)
+  add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
+else()
+  find_package(tranca COMPONENTS ${WANTED})
+  if(NOT tranca_FOUND EQUAL EXPECT_FOUND)
+    message(FATAL_ERROR "tranca_FOUND is ${tranca_FOUND}")
+  endif()
+endif()
+
+foreach(variable CMAKE_MODULE_PATH PACKAGE_PREFIX_DIR)
+  if(NOT "${${variable}}" STREQUAL "/parent")
+    message(FATAL_ERROR "${variable} was set to \"${${variable}}\"")
+  endif()
+endforeach()
