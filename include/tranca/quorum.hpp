@@ -31,20 +31,13 @@ struct master_list : std::vector<connection> {
     master_list(const Range& masters) : vector(std::begin(masters), std::end(masters)) {}
 };
 
-/// One master in a braced list. Unlike a connection, it converts implicitly from a URL.
-struct listed_master {
-    template <class Master, class = std::enable_if_t<std::is_constructible_v<connection, const Master&>>>
-    listed_master(const Master& master) : server(master) {}
-
-    connection server;
+/// One master in a braced list. Unlike a connection, it converts implicitly from a URL. A container of masters never
+/// counts as one master, even if it also converts to a connection.
+struct listed_master : connection {
+    template <class Master, class = std::enable_if_t<std::is_constructible_v<connection, const Master&> &&
+                                                     !std::is_constructible_v<master_list, const Master&>>>
+    listed_master(const Master& master) : connection(master) {}
 };
-
-[[nodiscard]] inline master_list to_master_list(std::initializer_list<listed_master> masters) {
-    master_list result;
-    for (const auto& each : masters)
-        result.push_back(each.server);
-    return result;
-}
 
 }  // namespace detail
 
@@ -67,7 +60,7 @@ public:
     explicit quorum(const detail::master_list& masters) : state_(std::make_shared<detail::quorum_state>(masters)) {}
 
     /// Creates a quorum as the previous constructor does, from a single pair of braces as in `quorum{a, b, c}`.
-    explicit quorum(std::initializer_list<detail::listed_master> masters) : quorum(detail::to_master_list(masters)) {}
+    explicit quorum(std::initializer_list<detail::listed_master> masters) : quorum(detail::master_list(masters)) {}
 
     /// Creates another handle to the same masters. A move copies too, so a quorum is never empty.
     quorum(const quorum&) = default;

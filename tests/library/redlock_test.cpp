@@ -31,6 +31,17 @@ TEST(Tally, IsWonByMoreThanHalfOfAllMasters) {
     EXPECT_FALSE(tally_of("ynnx?").needs_more_votes(detail::request_kind::claim));
 }
 
+TEST(QuorumInBraces, TakesAContainerForAllItsMasters) {
+    struct server_group : std::vector<connection> {
+        operator connection() const { return front(); }
+    };
+    const connection server{"redis://a"};
+    const server_group twice{{server, server}};
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "twice", [&] { return quorum{twice}; }));
+    EXPECT_NO_THROW(quorum{server});
+    EXPECT_NO_THROW(quorum{"redis://a"});
+}
+
 TEST(Ballot, CountsOnlyTheKindOfReplyThatItsRequestExpects) {
     using detail::reply_format;
     const auto is_yes = [](reply_format format, int type, std::string text) {
