@@ -82,8 +82,11 @@ TYPED_TEST(GuardTransaction, RejectsACommitThatWritesToTheLocksOwnKey) {
 }
 
 TYPED_TEST(GuardTransaction, CommitsCommandsThatStoreNothingInTheLocksOwnKey) {
-    const auto replies =
-        this->commit({{"GET", lock_key}, {"SET", "a", lock_key}, {"PEXPIRE", lock_key, 5'000}, {"DEL", lock_key}});
+    const auto replies = this->commit({{"GET", lock_key},
+                                       {"BITOP", "OR", "a", lock_key},
+                                       {"SET", "a", lock_key},
+                                       {"PEXPIRE", lock_key, 5'000},
+                                       {"DEL", lock_key}});
     EXPECT_EQ(replies[0].text(), this->held.owner_token());
     EXPECT_THAT(this->raw.keys(), ElementsAre("a"));
 }

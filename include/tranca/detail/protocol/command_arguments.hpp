@@ -113,10 +113,10 @@ namespace detail {
 /// Returns the keys in which a command may store data. Reading, deleting and changing a TTL store nothing.
 [[nodiscard]] inline command_words keys_written_by(const command_words& command) {
     const auto name = command.front();
-    if (only_reads(name) || is_one_of(name, {"OBJECT", "MEMORY", "TOUCH", "SPUBLISH"})) return {};
+    if (only_reads(name) || is_one_of(name, {"OBJECT", "MEMORY", "SUBSTR", "TOUCH", "SPUBLISH"})) return {};
     if (is_one_of(name, {"DEL", "UNLINK", "GETDEL", "DELEX", "DELIFEQ"})) return {};
     if (is_one_of(name, {"EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "PERSIST", "GETEX"})) return {};
-    if (is_one_of(name, {"COPY", "RENAME", "RENAMENX"})) return slice(command, 2, 1);
+    if (is_one_of(name, {"BITOP", "COPY", "RENAME", "RENAMENX"})) return slice(command, 2, 1);
     return keys_of(command);
 }
 
