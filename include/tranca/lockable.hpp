@@ -67,8 +67,11 @@ public:
         state_ = new detail::lockable_state{std::make_unique<Lock>(std::move(primitive))};
     }
 
-    /// Deleted because only one side of a read_write_lock is exclusive.
-    explicit lockable(const read_write_lock&) = delete;  // Pass its write() side, and use guards for read().
+    /// Rejects a whole read_write_lock at compile time, because only one of its sides is exclusive.
+    template <class Lock, std::enable_if_t<std::is_same_v<Lock, read_write_lock>, int> = 0>
+    explicit lockable(const Lock&) {
+        static_assert(!std::is_same_v<Lock, read_write_lock>, "pass its write() side, and use a guard for read()");
+    }
 
     lockable(const lockable&) = delete;
     lockable& operator=(const lockable&) = delete;

@@ -10,5 +10,5 @@ void adapt(const tranca::atomic_semaphore& permits) { const tranca::lockable ada
 // Diagnostic: error: .*a read lock has several holders
 void adapt(const tranca::read_write_lock& prices) { const tranca::lockable adapter{prices.read()}; }
 
-// Diagnostic: Pass its write() side
+// Diagnostic: error: .*pass its write() side
 void adapt_both_sides(const tranca::read_write_lock& prices) { const tranca::lockable adapter{prices}; }

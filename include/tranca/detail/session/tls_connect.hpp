@@ -110,9 +110,9 @@ inline void clear_tls_errors() noexcept {}
 [[nodiscard]] inline tls_connector make_tls_connector(const connection_options&, const std::string& server) {
     throw error(errc::tls_failed,
                 server +
-                    ": this build has no TLS; install OpenSSL's headers (Debian, Ubuntu: libssl-dev) and run CMake "
-                    "again, with -DHIREDIS_ROOT=<prefix> unless the system has hiredis 1.x with hiredis_ssl; "
-                    "docs/installation.md#tls has the recipe, and the flags for a build without CMake");
+                    ": this build has no TLS, which needs OpenSSL's headers (install libssl-dev) and hiredis 1.x "
+                    "with hiredis_ssl (-DHIREDIS_ROOT=<prefix>); run CMake with -DTRANCA_WITH_TLS=ON to see "
+                    "which is missing, or see docs/installation.md#tls");
 }
 
 #endif
