@@ -175,6 +175,7 @@ TEST_F(FifoLock, EndsATimedWaitWithinThreeTimeoutsOfItsDeadline) {
     std::this_thread::sleep_for(100ms);
     const auto stall = frozen(server);
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return wait.get(); }));
+    EXPECT_GT(clock::now() - start, 3 * default_timeout) << "the server did not freeze during BLPOP";
     EXPECT_LT(clock::now() - start, 600ms + 3 * default_timeout + 500ms);
 }
 
