@@ -145,7 +145,8 @@ public:
     ///
     /// @param commands The commands, as for transaction().
     /// @return an array with one reply per command.
-    /// @throws error with errc::invalid_argument, before sending anything, if a command writes to the lock's own key.
+    /// @throws error with errc::invalid_argument, before sending anything, if a command stores data in the
+    ///     lock's own key.
     /// @throws error as transaction() does. The destructor then releases the lock if necessary.
     reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
 
