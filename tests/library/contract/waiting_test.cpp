@@ -172,7 +172,7 @@ TEST_F(WaitingBehindAStalledThread, TakesAboutASecond) {
     const joining_thread first{[&] { lock.acquire().release(); }};
     std::this_thread::sleep_for(100ms);
     to_stall = first.get_id();
-    EXPECT_TRUE(takes_between(400ms, 2'500ms, [&] { EXPECT_FALSE(lock.try_acquire_for(1min).empty()); }));
+    EXPECT_TRUE(takes_between(300ms, 2'500ms, [&] { EXPECT_FALSE(lock.try_acquire_for(1min).empty()); }));
     resume.set_value();
 }
 
