@@ -82,7 +82,7 @@ TEST_F(Batch, IsNotFormedOnAUnixSocketOrAFactory) {
     const connection on_socket{limited(local.where(), 1)};
     const connection on_factory{[&] { return plain_context(proxy.where()).release(); }};
     for (const auto& [through, single] : {std::pair{&local, &on_socket}, {&proxy, &on_factory}}) {
-        const auto use = [single = single](int i) { px_lock{*single, std::to_string(i)}.acquire().release(); };
+        const auto use = [own = single](int i) { px_lock{*own, std::to_string(i)}.acquire().release(); };
         use(0);
         EXPECT_EQ(pipeline_size(*through, *single, use), 1U);
     }
