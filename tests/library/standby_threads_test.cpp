@@ -57,6 +57,7 @@ TEST_F(SpareThread, ServesShortHoldsWithoutWakingUp) {
 
 TEST_F(SpareThread, WakesUpForAGuardWithAShorterTtl) {
     hold(redis).release();
+    std::this_thread::sleep_for(100ms);  // A thread that has not fallen asleep yet would need no wake-up.
     const auto threads = new_threads();
     const auto held = hold(redis, 600ms);
     EXPECT_TRUE(throughout(3s, [&] { return static_cast<bool>(held); }));
