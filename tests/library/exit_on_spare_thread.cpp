@@ -3,9 +3,15 @@
 
 #include <tranca/detail/renewal/standby_threads.hpp>
 
-int main() {
+// pthread_exit() unwinds with libgcc, which crashes in a frame whose cleanups use the unwinder of libc++. This function
+// keeps those cleanups out of main().
+[[gnu::noinline]] static void leave_a_spare_thread() {
     static tranca::detail::standby_threads threads;
     const auto due = tranca::clock::now() + std::chrono::hours{1};
     threads.call_off(threads.reserve(due, {}, [] {}));
+}
+
+int main() {
+    leave_a_spare_thread();
     ::pthread_exit(nullptr);
 }
