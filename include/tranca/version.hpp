@@ -9,7 +9,7 @@
 /// The major version, which changes when compatibility is broken.
 #define TRANCA_VERSION_MAJOR 5
 /// The minor version, which changes when features are added.
-#define TRANCA_VERSION_MINOR 1
+#define TRANCA_VERSION_MINOR 2
 /// The patch version, which changes for bug fixes.
 #define TRANCA_VERSION_PATCH 0
 
@@ -17,7 +17,7 @@
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
 /// The name of the inline namespace, which changes with the ABI so that two versions can share a program.
-#define TRANCA_ABI v5_1
+#define TRANCA_ABI v5_2
 
 /// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
 /// forward-declare them.
