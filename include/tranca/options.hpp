@@ -23,8 +23,8 @@ inline namespace TRANCA_ABI {
 /// The timeout for connecting and for each round trip, unless another one is configured.
 inline constexpr milliseconds default_timeout{2'000};
 
-/// The longest pause of a waiter by default. With jitter, it allows 20 to 40 attempts per second.
-inline constexpr milliseconds default_max_poll{50};
+/// The longest pause of a waiter by default. With jitter, it allows 50 to 100 attempts per second.
+inline constexpr milliseconds default_max_poll{20};
 
 /// The address of a sentinel or a Cluster node.
 struct server_address {

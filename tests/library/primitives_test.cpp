@@ -373,8 +373,8 @@ TYPED_TEST(Primitive, BacksOffDuringALongWait) {
     const auto commands_per_attempt = this->proxy.commands().size();
     EXPECT_TRUE(waiter.try_acquire_for(10s).empty());
     const auto attempts = this->proxy.commands().size() / commands_per_attempt;
-    EXPECT_GE(attempts, this->has_queue ? 20U : 330U) << "a pause that doubles gives about 270";
-    EXPECT_LE(attempts, this->has_queue ? 80U : 500U);
+    EXPECT_GE(attempts, this->has_queue ? 20U : 500U) << "one every 10 to 20 ms";
+    EXPECT_LE(attempts, this->has_queue ? 80U : 750U);
 }
 
 TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {

@@ -103,7 +103,7 @@ TEST(WaitPolicy, EndsAWaitThatCannotSucceed) {
     EXPECT_FALSE(ends_wait(false, true, unsent(errc::out_of_memory)));
 }
 
-TEST(PollSchedule, PausesForAFractionOfTheTimeWaited) {
+TEST(PollSchedule, ClimbsToAPlateauAndThenGrowsSlowly) {
     const auto expect_pauses = [](const poll_schedule& polling, milliseconds waited, milliseconds from,
                                   milliseconds to) {
         std::set<clock::duration> pauses;
@@ -113,10 +113,21 @@ TEST(PollSchedule, PausesForAFractionOfTheTimeWaited) {
         EXPECT_LE(*pauses.rbegin(), to);
         EXPECT_GE(*pauses.rbegin() - *pauses.begin(), (to - from) / 2) << "jitter";
     };
-    expect_pauses({1ms, 50ms}, 150ms, 1ms, 2ms);
-    expect_pauses({1ms, 50ms}, 342ms, 5ms, 10ms);
-    expect_pauses({1ms, 50ms}, 1h, 25ms, 50ms);
+    const poll_schedule by_default{lock_options{}.poll, lock_options{}.max_poll};
+    expect_pauses(by_default, 48ms, 1ms, 2ms);
+    expect_pauses(by_default, 80ms, 5ms, 10ms);
+    expect_pauses(by_default, 120ms, 10ms, 20ms);
+    expect_pauses(by_default, 1h, 10ms, 20ms);
+    expect_pauses({1ms, 1s}, 500ms, 10ms, 20ms);
+    expect_pauses({1ms, 1s}, 2'502ms, 50ms, 100ms);
+    expect_pauses({1ms, 1s}, 1h, 500ms, 1s);
     expect_pauses({200ms, 50ms}, 1h, 200ms, 200ms);
+}
+
+TEST(PollSchedule, StaysShortForLongerInAFifoLock) {
+    const poll_schedule polling{1ms, default_max_poll};
+    EXPECT_LE(polling.fifo_pause_after(150ms), 2ms);
+    EXPECT_GE(polling.fifo_pause_after(1s), 10ms);
 }
 
 TEST(PublishedLease, StaysEndedIfARenewalIsAnsweredTooLate) {

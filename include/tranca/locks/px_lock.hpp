@@ -21,6 +21,9 @@ inline namespace TRANCA_ABI {
 /// if (auto held = invoices.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
+/// Waiting processes poll, so they are served in no order, and one that acquires again without a pause can starve the
+/// others. **Use fifo_lock if processes often wait for each other, or take the lock in a loop.**
+///
 /// The value of the key is a random owner token. A plain DEL could free the lock of the next holder once the TTL has
 /// passed, so the guard releases with an atomic check-and-delete: a Lua script that runs GET, and then DEL only if the
 /// token is still its own. An extension makes the same check before PEXPIRE. The scripts are `check_and_delete` and

@@ -67,7 +67,7 @@ TEST_P(Waiting, ThreadsAreServedInOrderAndPollAsOne) {
     std::this_thread::sleep_for(2s);
     proxy.forget_commands();
     std::this_thread::sleep_for(2s);
-    EXPECT_THAT(proxy.commands("SET"), AllOf(::testing::Ge(20U), ::testing::Le(81U))) << "one every 25 to 50 ms";
+    EXPECT_THAT(proxy.commands("SET"), AllOf(::testing::Ge(82U), ::testing::Le(201U))) << "one every 10 to 20 ms";
     inspect({"DEL", lock.main_key()});
     waits.clear();
     EXPECT_EQ(inspect({"GET", "order"}), "01234567");

@@ -110,8 +110,8 @@ private:
     // polls. So the interval starts anew whenever the ticket advances, and is shortest at the front of the queue.
     [[nodiscard]] clock::duration longest_poll_interval() const noexcept {
         if (status_ == ticket_status::unconfirmed) return ticket_renewal_interval;
-        const auto per_rank =
-            std::min<clock::duration>(polling().pause_after(clock::now() - last_advance_), ticket_renewal_interval);
+        const auto pause = polling().fifo_pause_after(clock::now() - last_advance_);
+        const auto per_rank = std::min<clock::duration>(pause, ticket_renewal_interval);
         return std::min<clock::duration>(per_rank * (rank_ + 1), ticket_renewal_interval);
     }
 

@@ -12,13 +12,13 @@
 #include <tranca/detail/util/durations.hpp>
 #include <tranca/detail/util/error_table.hpp>
 #include <tranca/error.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// Computes the pause between two attempts on a busy lock, which grows as a small fraction of the time waited so far.
-/// With exponential backoff, a waiter would soon poll so rarely that newcomers keep overtaking it.
+/// Computes the pause between two attempts on a busy lock from the time waited so far.
 class poll_schedule {
 public:
     poll_schedule(milliseconds poll, milliseconds max_poll) : shortest_(poll), longest_(max_poll) {
@@ -26,12 +26,18 @@ public:
         require_positive(max_poll, "max_poll");
     }
 
+    /// Whoever polls most often is the most likely to win, so new waiters would starve older ones that have backed off.
+    /// The pause is therefore short only during a brief wait. It then climbs within 80 ms to a plateau, on which all
+    /// waiters have equal chances, and from there grows slowly toward a `max_poll` above the default.
     [[nodiscard]] clock::duration pause_after(clock::duration waited) const noexcept {
-        // The pause does not grow during an ordinary wait, so that all such waiters have equal chances.
-        constexpr milliseconds ordinary_wait{150};
-        const auto interval = 2 * shortest_ + std::max<clock::duration>(waited - ordinary_wait, {}) / 24;
-        const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
-        return std::max<clock::duration>(pause, shortest_);
+        constexpr milliseconds brief_wait{40};
+        const auto climb = std::min<clock::duration>((waited - brief_wait) / 4, default_max_poll);
+        return to_pause((std::max)(climb, slow_interval(waited)));
+    }
+
+    /// Nobody can overtake the waiter of a FIFO lock, so it needs no plateau, and its pause stays short for longer.
+    [[nodiscard]] clock::duration fifo_pause_after(clock::duration waited) const noexcept {
+        return to_pause(slow_interval(waited));
     }
 
     [[nodiscard]] bool operator==(const poll_schedule& other) const noexcept {
@@ -39,6 +45,17 @@ public:
     }
 
 private:
+    // An interval that prolongs a wait by about 4% at most. Jitter can halve it, so it starts at twice the minimum.
+    [[nodiscard]] clock::duration slow_interval(clock::duration waited) const noexcept {
+        constexpr milliseconds start_of_growth{150};
+        return 2 * shortest_ + std::max<clock::duration>(waited - start_of_growth, {}) / 24;
+    }
+
+    [[nodiscard]] clock::duration to_pause(clock::duration interval) const noexcept {
+        const auto pause = with_jitter(std::min<clock::duration>(interval, longest_));
+        return std::max<clock::duration>(pause, shortest_);
+    }
+
     milliseconds shortest_;
     milliseconds longest_;
 };
