@@ -1,6 +1,6 @@
 # The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
+set_source_files_properties(long_outage_test.cpp contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
 tranca_add_tests(library_test *_test.cpp BY_FILE)
-set_source_files_properties(contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
 # The library is also tested on machines without fmt, which only tranca/fmt.hpp needs.

@@ -113,7 +113,7 @@ protected:
     template <class Work>
     std::invoke_result_t<Work, hiredis::owned_context&> with_context(
         clock::time_point start, const Work& work, const std::function<void()>& before_opening = {}) try {
-        for (;; start = clock::now()) {
+        for (;;) {
             request use{state_.get()};
             const bool is_reused = lend(use, start, before_opening);
             use.is_closed = is_reused && use.context->may_be_closed();
@@ -200,7 +200,10 @@ private:
     bool lend(request& use, clock::time_point start, const std::function<void()>& before_opening) const {
         auto& pool = use.pool;
         std::unique_lock lock{pool.mutex};
-        for (; !use.context; start = clock::now()) {
+        for (int failed_opens = 0; !use.context; ++failed_opens) {
+            // A failure to open an additional context may have used up the timeout, so the wait for one of the others
+            // starts anew. It does so only once, because a frozen server fails every additional context.
+            if (failed_opens == 1) start = clock::now();
             const auto time_waited = std::chrono::floor<milliseconds>(clock::now() - start);
             const auto timeout = pool.timeout.value_or(initial_timeout_) - time_waited;
             pool.available.wait(lock, timeout, [&] { return can_lend(pool); });
