@@ -175,10 +175,30 @@ protected:
     [[nodiscard]] static responder naming(const auto& master, int epoch, milliseconds delay = 0ms) {
         return [port = master.where().port, epoch, delay](const seen_command& command) {
             if (command.arguments.back() != "name") return fake_reply{"+PONG\r\n"};
+            if (command.arguments[1] == "SENTINELS") return fake_reply{"-NOPERM no permissions\r\n"};
             if (command.arguments[1] != "MASTER")
                 return fake_reply{master_address_reply(port), ending::keep_open, delay};
             if (epoch == denied) return fake_reply{"-NOPERM no permissions\r\n"};
             return fake_reply{"*2\r\n$12\r\nconfig-epoch\r\n$1\r\n" + std::to_string(epoch) + "\r\n"};
+        };
+    }
+
+    /// A sentinel with epoch 1 and a quorum of 2, which has not heard each of its peers for that long.
+    [[nodiscard]] static responder hearing(const fake_server& master, const std::vector<milliseconds>& silences,
+                                           bool has_restarted = false) {
+        const auto field = [](const std::string& name, std::int64_t value) {
+            return '+' + name + "\r\n:" + std::to_string(value) + "\r\n";
+        };
+        const auto state = "*4\r\n" + field("config-epoch", 1) + field("quorum", 2);
+        auto peers = '*' + std::to_string(silences.size()) + "\r\n";
+        for (const auto each : silences) {
+            peers += "*6\r\n" + field("last-hello-message", each.count()) + field("last-ok-ping-reply", each.count());
+            peers += field("last-ping-sent", has_restarted ? each.count() : 1);
+        }
+        return [state, peers, otherwise = naming(master, 1)](const seen_command& command) {
+            if (command.text() == "SENTINEL MASTER name") return fake_reply{state};
+            if (command.text() == "SENTINEL SENTINELS name") return fake_reply{peers};
+            return otherwise(command);
         };
     }
 
@@ -296,6 +316,51 @@ TEST_F(FakeSentinels, BehindOneAddressMayStartAnewOnceTheMasterIsGone) {
     new_master.reply_with(serving("new", "*1\r\n+slave\r\n"));
     first.reply_with(naming(old_master, 1));
     EXPECT_EQ(reached_after_check(), "old");
+}
+
+TEST_F(FakeSentinels, BehindOneAddressMayLoseTheirEpoch) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    first.reply_with(naming(old_master, 3));
+    EXPECT_EQ(reached(), "old");
+    EXPECT_EQ(first.commands(matching_regex("SENTINELS")), 0U) << "an older ACL would log each denial";
+
+    first.reply_with(hearing(new_master, {2s, 1min}));
+    for (int check = 0; check < 2; ++check) {
+        EXPECT_TRUE(fails_with(errc::connect_failed, "lower epoch", [&] { return reached_after_check(); }));
+        std::this_thread::sleep_for(3s);
+    }
+    EXPECT_EQ(reached(), "new");
+}
+
+TEST_F(FakeSentinels, BehindOneAddressCannotLowerTheEpochWithoutAMajority) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    first.reply_with(naming(new_master, 2));
+    EXPECT_EQ(reached(), "new");
+
+    const auto restarted = hearing(old_master, {1s, 1s}, /*has_restarted=*/true);
+    for (const auto& stale :
+         {restarted, hearing(old_master, {}), hearing(old_master, {5s, 5s}), naming(old_master, 1)}) {
+        first.reply_with(stale);
+        EXPECT_EQ(reached_after_check(), "new");
+    }
+}
+
+TEST_F(FakeSentinels, BehindOneAddressProbeAHungMasterOnlyOnceWhileTheyConfirmAnEpoch) {
+    redis = connection{"redis-sentinel://" + first.where().text() + "/name"};
+    first.reply_with(naming(old_master, 3));
+    EXPECT_EQ(reached(), "old");
+    old_master.reply_with(always(""));
+    first.reply_with(hearing(new_master, {1s, 1s}));
+    const auto earlier_probes = old_master.commands("ROLE");
+    EXPECT_TRUE(eventually(6s, [&] { return !thrown_by([&] { return reached_after_check(); }); }));
+    EXPECT_EQ(old_master.commands("ROLE"), earlier_probes + 1);
+}
+
+TEST_F(FakeSentinels, AreNotAskedAgainByThreadsThatHaveWaitedForACheck) {
+    redis = connection{url + "?check_every=1ms&connect_timeout=20s"};
+    first.reply_with(naming(old_master, 1, 2s));
+    run_on_threads(200, [&] { EXPECT_EQ(reached(), "old"); });
+    EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 1U);
 }
 
 TEST_F(FakeSentinels, BehindOneAddressCannotLeadBackBeforeTheSuccessorHasAnswered) {

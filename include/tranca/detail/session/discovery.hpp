@@ -177,8 +177,9 @@ private:
     // because a burst of requests after an idle period would otherwise take the stale route.
     [[nodiscard]] route_ptr current_route() {
         auto& known = known_.get();
+        const auto arrival = os::time_with_suspensions();  // Any check that ends after this is recent enough.
         const std::lock_guard lock{known.mutex};
-        if (os::time_with_suspensions() >= known.next_check) check(known);
+        if (arrival >= known.next_check) check(known);
         if (!known.route) throw with_effect(*known.failure, effect::none);  // The caller's command has not been sent.
         return known.route;
     }
