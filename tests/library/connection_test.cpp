@@ -313,6 +313,20 @@ TEST_F(Connection, TimesOutOnScheduleDespiteSignals) {
 
 TEST_F(Connection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
 
+TEST_F(Connection, IsNotInheritedWhileItConnects) {
+    const auto inheritable_descriptors = [] {
+        int count = 0;
+        for (int descriptor = 0; descriptor < 1'024; ++descriptor)
+            if (::fcntl(descriptor, F_GETFD) == 0) ++count;
+        return count;
+    };
+    const full_listener unresponsive;
+    const int before = inheritable_descriptors();
+    const auto meanwhile = call_after(1s, [&] { EXPECT_EQ(inheritable_descriptors(), before); });
+    EXPECT_TRUE(
+        fails_with(errc::connect_failed, "timed out", [&] { connection{unresponsive.where().url()}.connect(); }));
+}
+
 TEST_F(Connection, CallsItsFactoryAgainAfterAFailure) {
     int calls = 0;
     connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};

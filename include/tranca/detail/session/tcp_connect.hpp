@@ -23,8 +23,12 @@ public:
     void start(const os::numeric_address& address) {
         context_ptr context{::redisConnectNonBlock(address.host.c_str(), address.port)};
         if (!context) throw error(errc::no_resources, "cannot create a redisContext");
-        if (context->err != 0) last_failure_ = context->errstr;
-        else pending_.push_back({std::move(context), address});
+        if (context->err != 0) {
+            last_failure_ = context->errstr;
+            return;
+        }
+        os::close_on_exec(context->fd);  // Another thread may start a program during the TCP handshake.
+        pending_.push_back({std::move(context), address});
     }
 
     /// Returns the first context that connects, in blocking mode, and stores its address in `winner`. Returns null at
