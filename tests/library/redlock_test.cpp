@@ -306,6 +306,24 @@ TEST_F(Redlock, VotesOnceOnAHeldLockAndAtMostFiveTimes) {
     EXPECT_EQ(nodes[0].proxy.commands("SET"), 6U);
 }
 
+TEST_F(Redlock, IsInDoubtIfAVoteFailsAfterASplitOne) {
+    acquire_everywhere(lock).release();
+    ASSERT_TRUE(keys_become("00000"));
+    occupy(last(3));
+    delay(last(3), 100ms);
+    for (auto& each : nodes)
+        each.proxy.hold(matching_regex("return not"));  // The query between two votes.
+    auto failure = std::async(std::launch::async, [&] { return error_of([&] { return lock.try_acquire(); }); });
+    ASSERT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
+
+    run_on(last(3), {"DEL", lock_key});
+    const std::array full{out_of_memory(nodes[2].server), out_of_memory(nodes[3].server),
+                          out_of_memory(nodes[4].server)};
+    heal(nodes);
+    EXPECT_TRUE(failure.get().in_doubt());
+    EXPECT_FALSE(error_of([&] { return lock.try_acquire(); }).in_doubt()) << "a first vote";
+}
+
 TEST_F(Redlock, KeepsNoQueriesForASilentMaster) {
     occupy(first(3));
     silence(last(1));

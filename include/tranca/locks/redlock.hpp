@@ -110,7 +110,7 @@ private:
         constexpr milliseconds longest_backoff{1'000};
         store().check_permissions();
         for (int round = 1;; ++round) {
-            auto result = detail::with_one_retry([this] { return run_algorithm(); });
+            auto result = run_round(round);
             if (!result.is_split) return std::move(result.held);
 
             const auto backoff = detail::with_jitter(std::min<clock::duration>(16 * result.elapsed, longest_backoff));
@@ -121,6 +121,14 @@ private:
             if (round == max_rounds || !store().is_free()) return {};
             std::this_thread::sleep_for(backoff / 4);
         }
+    }
+
+    outcome run_round(int round) const try {
+        return detail::with_one_retry([this] { return run_algorithm(); });
+    } catch (const error& failure) {
+        if (round == 1) throw;
+        // An earlier round may have left its key on some masters.
+        throw detail::with_effect(failure, effect::in_doubt);
     }
 
     [[nodiscard]] detail::quorum_request claim_request(const std::string& owner) const {
