@@ -41,7 +41,8 @@ void run_worker(tranca::connection& redis, const std::string& account) {
 
 int main(int argc, char** argv) try {
     auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
-    options.command_timeout = 500ms;    // Leaves a renewal time for a retry.
+    options.command_timeout = 500ms;  // Leaves a renewal time for a retry.
+    options.connect_timeout = 500ms;
     tranca::connection redis{options};  // All threads share it.
 
     std::vector<std::future<void>> workers;

@@ -72,6 +72,7 @@ void print_leader(const tranca::connection& redis, const tranca::fenced_lock& le
 int main(int argc, char** argv) try {
     auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
     options.command_timeout = 500ms;  // Leaves a renewal time for a retry.
+    options.connect_timeout = 500ms;
     const tranca::connection redis{options};
     // A crashed leader is replaced after the TTL. With Sentinel or Cluster, make it three times as long as a failover.
     const tranca::fenced_lock leadership{redis, lock_name, {3s}};

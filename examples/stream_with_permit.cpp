@@ -48,6 +48,7 @@ void serve(tranca::guard acquired) {
 int main(int argc, char** argv) try {
     auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
     options.command_timeout = 400ms;  // Leaves a renewal time for a retry.
+    options.connect_timeout = 400ms;
     tranca::connection redis{options};
     const tranca::atomic_semaphore streams{redis, "streams:alice", 1, {2s}};
     auto first = std::async(std::launch::async, serve, streams.acquire());
