@@ -102,13 +102,17 @@ trial parse_request(const std::string& line, const std::vector<connection_option
     trial run{.spec = {}, .servers = servers, .name_prefix = {}};
     std::string kind;
     int section_us = 0;
+    int spread_us = 0;
+    int pause_us = 0;
     int lease_ms = 0;
     std::istringstream{line} >> kind >> run.spec.threads >> run.spec.clients >> run.spec.names >> section_us >>
-        lease_ms >> run.spec.operations >> run.name_prefix;
+        spread_us >> pause_us >> lease_ms >> run.spec.operations >> run.name_prefix;
     if (kind == "hand_overs") run.spec.kind = pattern::hand_overs;
     if (kind == "turns") run.spec.kind = pattern::turns;
     if (kind == "updates") run.spec.kind = pattern::updates;
     run.spec.section = std::chrono::microseconds{section_us};
+    run.spec.spread = std::chrono::microseconds{spread_us};
+    run.spec.pause = std::chrono::microseconds{pause_us};
     run.spec.lease = milliseconds{lease_ms};
     return run;
 }

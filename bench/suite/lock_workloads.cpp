@@ -1,7 +1,7 @@
 // The workloads in which px_lock, with and without renewal, is compared with raw hiredis and with other libraries. A
 // client stands for one process, and the rtt_1ms_* workloads add a millisecond to each round trip, because Redis rarely
-// runs on the same host in production. Contention, the handover and the hot lock also measure fifo_lock, and the hot
-// lock measures read_write_lock.
+// runs on the same host in production. Contention, the handover, the hot lock and the long holds also measure
+// fifo_lock, and the hot lock measures read_write_lock.
 
 #include <map>
 #include <string>
@@ -38,7 +38,20 @@ workload hot_lock(int clients, int threads_per_client) {
             .threads = clients * threads_per_client,
             .clients = clients,
             .section = std::chrono::microseconds{2'000},
+            .pause = milliseconds{20},
             .operations = 1'200};
+}
+
+// Eight workers keep one lock busy with holds of 50 to 100 ms. A run takes 30 s, because an unfair lock can starve a
+// worker for 20 s.
+workload long_holds() {
+    return {.kind = pattern::turns,
+            .threads = 8,
+            .clients = 8,
+            .section = milliseconds{50},
+            .spread = milliseconds{50},
+            .pause = milliseconds{20},
+            .operations = 400};
 }
 
 // The baseline's release wakes a waiter only in the workloads that have waiters, and in the read-modify-write.
@@ -64,6 +77,7 @@ const std::map<std::string, workload> lock_workloads{
     {"hot_lock_1x256", hot_lock(1, 256)},
     {"hot_lock_4x16", hot_lock(4, 16)},
     {"hot_lock_64x1", hot_lock(64, 1)},
+    {"long_holds_8x1", long_holds()},
     {"hand_over", {.kind = pattern::hand_overs, .operations = 100}},
 };
 
@@ -115,7 +129,8 @@ const bool fifo_locks =
 
 const bool queued_locks =
     add_queued("hot_lock_1x256", lock_type::fifo) && add_queued("hot_lock_4x16", lock_type::fifo) &&
-    add_queued("hot_lock_64x1", lock_type::fifo) && add_queued("hot_lock_64x1", lock_type::read_write);
+    add_queued("hot_lock_64x1", lock_type::fifo) && add_queued("hot_lock_64x1", lock_type::read_write) &&
+    add_queued("long_holds_8x1", lock_type::fifo);
 
 }  // namespace
 }  // namespace tranca::bench

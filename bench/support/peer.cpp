@@ -75,8 +75,9 @@ outcome peer::run_workload(const trial& run, stopwatch& timer) {
     for (const auto& server : run.servers)
         ports += (ports.empty() ? "" : " ") + std::to_string(server.port);
     process().write_line(ports);
-    process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(spec), spec.threads, spec.clients, spec.names,
-                                     spec.section.count(), spec.lease.count(), spec.operations, run.name_prefix));
+    process().write_line(fmt::format("{} {} {} {} {} {} {} {} {} {}", name_of(spec), spec.threads, spec.clients,
+                                     spec.names, spec.section.count(), spec.spread.count(), spec.pause.count(),
+                                     spec.lease.count(), spec.operations, run.name_prefix));
     expect("start");
     timer.start();
     process().write_line("ok");

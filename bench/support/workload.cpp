@@ -80,9 +80,11 @@ private:
         ready_.count_down();
         started_.wait();
         for (auto number = begun_++; number < spec_.operations; number = begun_++) {
-            const auto latency = spec_.kind == pattern::turns ? take_turn(subject, holders, spec_.section, number)
-                                                              : timed_cycle(subject, holders);
+            const auto latency = spec_.kind == pattern::turns
+                                     ? take_turn(subject, holders, spec_.hold_of(number), number)
+                                     : timed_cycle(subject, holders);
             latencies_us_[thread].push_back(microseconds_of(latency));
+            std::this_thread::sleep_for(spec_.pause);
         }
         finished_.count_down();
         timer_stopped_.wait();  // Exiting 512 threads takes milliseconds, which must not be measured.
@@ -103,7 +105,6 @@ private:
         std::this_thread::sleep_for(work);
         holders -= weight;
         if (!subject.release()) ++lost_;
-        std::this_thread::sleep_for(10 * work);
         return wait;
     }
 

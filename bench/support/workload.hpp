@@ -21,7 +21,7 @@ enum class pattern {
     /// A variant of `cycles` with one lock, whose critical section increments trial::counter_key() with GET and SET.
     /// Each thread performs one additional operation before timing starts.
     updates,
-    /// A variant of `cycles` for a hot lock. A holder sleeps for `section`, and then ten times as long before its next
+    /// A variant of `cycles` for a hot lock. A holder sleeps for hold_of() its turn, and for `pause` before its next
     /// acquire. The latency of an operation is only its wait, and the run lasts until every wait has ended.
     turns,
 };
@@ -39,11 +39,18 @@ struct workload {
     int clients = 1;                                ///< Thread i uses client i % clients (cycles only).
     int names = 1;                                  ///< The number of separate locks. Thread i uses lock i % names.
     std::chrono::microseconds section{0};           ///< The time spent in the critical section (cycles only).
+    std::chrono::microseconds spread{0};            ///< The most that a hold lasts beyond `section` (turns only).
+    std::chrono::microseconds pause{0};             ///< The time from a release to the next acquire (turns only).
     milliseconds lease = std::chrono::seconds{10};  ///< The TTL.
     deployment servers = deployment::single;
     std::size_t silent_servers = 0;  ///< How many of the last servers are frozen while the timer runs.
     std::int64_t operations = 0;     ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
     lock_type type = lock_type::any;
+
+    /// Scatters the holds evenly over the spread, in the same order for every library.
+    [[nodiscard]] std::chrono::microseconds hold_of(std::int64_t turn) const {
+        return section + spread * (turn * 37 % 101) / 100;
+    }
 };
 
 /// One run of a workload.

@@ -55,7 +55,7 @@ class WholeSuite(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = temporary_directory(cls.addClassCleanup)
         cls.path = cls.directory / "results.json"
-        status, output, errors = run_suite(".", "--benchmark_format=json", TMPDIR=str(cls.directory))
+        status, output, errors = run_suite("-long_holds", "--benchmark_format=json", TMPDIR=str(cls.directory))
         assert status == 0, errors
         cls.path.write_text(output)
         cls.results = load(cls.path)[1]
@@ -153,6 +153,19 @@ class WholeSuite(unittest.TestCase):
 
     def test_temporary_servers_leave_only_their_port_reservations(self):
         self.assertCountEqual(self.directory.iterdir(), [self.path, self.directory / "tranca-test-ports"])
+
+
+class LongHolds(unittest.TestCase):
+    """WholeSuite leaves this workload out, because it takes 30 s for each library."""
+
+    def test_clients_keep_the_lock_busy_and_report_their_waits(self):
+        status, output, errors = run_suite("long_holds_8x1/tranca_fifo_lock", "--benchmark_format=json")
+        self.assertEqual(status, 0, errors)
+        document = json.loads(output)
+        (run,) = document["benchmarks"]
+        self.assertGreater(run["real_time"], 74_000, "the mean hold should be 75 ms")
+        self.assertGreater(run["p50_us"], 6 * 75_000, "a client should wait for all the others")
+        self.assertRegex(summarize(self.addCleanup, document), r"8 x 1, fifo_lock[ *]+\d+\.\d +[\d,]+ ms +[\d,]+ ms +[\d.]+\n")
 
 
 class ExternalServer(unittest.TestCase):
@@ -259,6 +272,14 @@ class Peer(unittest.TestCase):
         status, output, errors = run_suite("^read_modify_write_1/", TRANCA_BENCH_PEERS=str(program.parent))
         self.assertEqual(status, 0, errors)
         self.assertIn("the counter is 0 instead of 1001", output)
+
+    def test_pause_does_not_grow_with_the_hold(self):
+        program = temporary_directory(self.addCleanup) / "fake"
+        program.write_text(f"#!/bin/sh\n{self.HANDSHAKE}read -r host; read -r ports; head -n 1\n")
+        program.chmod(0o755)
+        _, output, _ = run_suite("(hot_lock_64x1|long_holds_8x1)/fake", TRANCA_BENCH_PEERS=str(program.parent))
+        self.assertIn("turns 64 64 1 2000 0 20000 ", output)
+        self.assertIn("turns 8 8 1 50000 50000 20000 ", output)
 
     def test_crash_is_reported_with_its_error_output(self):
         two_runs = self.HANDSHAKE + 2 * (self.RUN + "echo 0 0 0 0 30;")

@@ -25,7 +25,7 @@ public class Peer {
 
     final String pattern, prefix;
     final int threads, clientCount, names, operations;
-    final long sectionNanos, leaseMillis;
+    final long sectionNanos, spreadNanos, pauseNanos, leaseMillis;
     final Consumer<String> stopwatch;
 
     final AtomicLong overlaps = new AtomicLong(), lost = new AtomicLong();
@@ -39,6 +39,8 @@ public class Peer {
         clientCount = fields.nextInt();
         names = fields.nextInt();
         sectionNanos = fields.nextLong() * 1000;
+        spreadNanos = fields.nextLong() * 1000;
+        pauseNanos = fields.nextLong() * 1000;
         leaseMillis = fields.nextLong();
         operations = fields.nextInt();
         prefix = fields.next();
@@ -96,14 +98,20 @@ public class Peer {
         };
     }
 
-    /** Returns the latency of one operation, after the pause that follows it in the pattern "turns". */
+    /** Parks in a loop, because a permit left over from an earlier wait makes parkNanos return at once. */
+    static void sleep(long nanos) {
+        for (long end = System.nanoTime() + nanos; nanos > 0; nanos = end - System.nanoTime())
+            LockSupport.parkNanos(nanos);
+    }
+
+    /** Returns the latency of one operation, which is only its wait in the pattern "turns". */
     long cycle(RLock lock, int weight, AtomicInteger holders, RBucket<String> counter, long section) {
         long start = System.nanoTime();
         lock.lock();
         long wait = System.nanoTime() - start;
         int others = holders.getAndAdd(weight); // A writer weighs as much as all threads, and a reader 1.
         if (others + weight > threads) overlaps.incrementAndGet();
-        if (pattern.endsWith("turns")) LockSupport.parkNanos(section);
+        if (pattern.endsWith("turns")) sleep(section);
         while (System.nanoTime() - start < wait + section) {}
         if (pattern.equals("updates")) {
             String value = Objects.requireNonNullElse(counter.get(), "0"); // The warm-up starts without a counter.
@@ -111,9 +119,7 @@ public class Peer {
         }
         holders.addAndGet(-weight);
         release(lock);
-        if (!pattern.endsWith("turns")) return System.nanoTime() - start;
-        LockSupport.parkNanos(10 * section);
-        return wait;
+        return pattern.endsWith("turns") ? wait : System.nanoTime() - start;
     }
 
     void cycles() throws InterruptedException {
@@ -136,8 +142,10 @@ public class Peer {
                 started.acquireUninterruptibly();
                 for (int number = begun.getAndIncrement(); number < operations; number = begun.getAndIncrement()) {
                     boolean isReader = pattern.equals("read_write_turns") && number % 10 != 0;
-                    if (isReader) latencies.add(cycle(readLock, 1, holders, counter, sectionNanos));
-                    else latencies.add(cycle(lock, threads, holders, counter, sectionNanos));
+                    long hold = sectionNanos + spreadNanos * (number * 37L % 101) / 100;
+                    if (isReader) latencies.add(cycle(readLock, 1, holders, counter, hold));
+                    else latencies.add(cycle(lock, threads, holders, counter, hold));
+                    if (pauseNanos > 0) sleep(pauseNanos);
                 }
                 finished.countDown();
                 timed.acquireUninterruptibly();
@@ -200,9 +208,10 @@ public class Peer {
     /** Runs every pattern so that JIT compilation is finished before the measurements. */
     static void warmUp(String prefix) throws InterruptedException {
         List<String> requests = List.of(
-                "cycles 64 1 64 0 120000 50000", "cycles 4 4 1 10 120000 5000", "hand_overs 1 1 500 0 120000 2000",
-                "cycles 1 1 1 0 120000 10000", "updates 1 1 1 0 120000 5000",
-                "fifo_turns 4 4 1 0 10000 2000", "read_write_turns 4 4 1 0 10000 2000");
+                "cycles 64 1 64 0 0 0 120000 50000", "cycles 4 4 1 10 0 0 120000 5000",
+                "hand_overs 1 1 500 0 0 0 120000 2000",
+                "cycles 1 1 1 0 0 0 120000 10000", "updates 1 1 1 0 0 0 120000 5000",
+                "fifo_turns 4 4 1 0 0 0 10000 2000", "read_write_turns 4 4 1 0 0 0 10000 2000");
         for (int round = 0; round < 2; ++round)
             for (String request : requests) new Peer(request + " " + prefix, event -> {}).run();
     }

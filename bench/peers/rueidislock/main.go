@@ -37,7 +37,7 @@ func notify(event string) {
 type trial struct {
 	server                              rueidis.ClientOption
 	threads, clients, names, operations int
-	section, lease                      time.Duration
+	section, spread, pause, lease       time.Duration
 	pattern, prefix                     string
 
 	overlaps, lost atomic.Int64
@@ -105,7 +105,7 @@ func (t *trial) increment(client rueidis.Client) {
 	}
 }
 
-// cycle returns the latency of one operation, after the pause that follows it in the pattern "turns".
+// cycle returns the latency of one operation, which is only its wait in the pattern "turns".
 func (t *trial) cycle(client, name int, holders *atomic.Int32, section time.Duration) time.Duration {
 	start := time.Now()
 	release := t.acquire(t.lockers[client], name)
@@ -126,7 +126,6 @@ func (t *trial) cycle(client, name int, holders *atomic.Int32, section time.Dura
 	if t.pattern != "turns" {
 		return time.Since(start)
 	}
-	time.Sleep(10 * section)
 	return wait
 }
 
@@ -145,8 +144,10 @@ func (t *trial) cycles() {
 			t.cycle(client, name, &holders[name], 0)
 			ready.Done()
 			<-started
-			for int(begun.Add(1)) <= t.operations {
-				t.latencies[i] = append(t.latencies[i], t.cycle(client, name, &holders[name], t.section))
+			for turn := begun.Add(1) - 1; int(turn) < t.operations; turn = begun.Add(1) - 1 {
+				hold := t.section + t.spread*time.Duration(turn*37%101)/100
+				t.latencies[i] = append(t.latencies[i], t.cycle(client, name, &holders[name], hold))
+				time.Sleep(t.pause)
 			}
 		})
 	}
@@ -231,8 +232,10 @@ func main() {
 	for {
 		server.InitAddress = []string{net.JoinHostPort(readLine(), readLine())}
 		t := &trial{server: server}
-		fmt.Sscan(readLine(), &t.pattern, &t.threads, &t.clients, &t.names, &t.section, &t.lease, &t.operations, &t.prefix)
+		fmt.Sscan(readLine(), &t.pattern, &t.threads, &t.clients, &t.names, &t.section, &t.spread, &t.pause, &t.lease, &t.operations, &t.prefix)
 		t.section *= time.Microsecond
+		t.spread *= time.Microsecond
+		t.pause *= time.Microsecond
 		t.lease *= time.Millisecond
 		t.latencies = make([][]time.Duration, t.threads)
 		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "updates": t.updates, "turns": t.cycles}[t.pattern]()
