@@ -65,9 +65,10 @@ public:
 protected:
     server_store(const connection& server, std::vector<std::string> all_keys, std::optional<lease_terms> terms);
 
+    // This constructor must not be inline. To delegate, g++ refers to the other one's complete-object symbol (C1),
+    // which a library compiled with clang lacks because the class is abstract.
     server_store(const connection& server, std::string_view prefix, std::string_view name,
-                 std::optional<lease_terms> terms)
-        : server_store(server, std::vector{checked_key(prefix, name)}, terms) {}
+                 std::optional<lease_terms> terms);
 
 private:
     [[nodiscard]] virtual release_permissions permissions() const noexcept = 0;

@@ -18,6 +18,10 @@ TRANCA_INLINE server_store::server_store(const connection& server, std::vector<s
       redis(*server.state_->redis),
       failures_(server.state_->failures) {}
 
+TRANCA_INLINE server_store::server_store(const connection& server, std::string_view prefix, std::string_view name,
+                                         std::optional<lease_terms> terms)
+    : server_store(server, std::vector{checked_key(prefix, name)}, terms) {}
+
 TRANCA_INLINE const unconfirmed_releases& server_store::unconfirmed() const { return failures_.releases.get(); }
 
 // The check releases an owner token that holds nothing.
