@@ -113,6 +113,7 @@ public:
     }
 
     /// Sets the lease of a detached lock to the TTL of this object, counted from before the call. Takes one round trip.
+    /// A shorter TTL shortens an exclusive lock, but never a permit or a read lock.
     ///
     /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
     /// @return true on success, or false if the token does not hold the lock.
@@ -191,6 +192,23 @@ private:
     std::shared_ptr<const detail::holder_store> store_;
     detail::poll_schedule polling_;
 };
+
+namespace detail {
+
+[[nodiscard]] inline std::string describe(const acquirable::holder_info& holder) {
+    const auto token = printable(holder.owner_token, 500);
+    if (!holder.remaining) return token + " (no TTL)";
+    return token + " (expires in " + std::to_string(holder.remaining->count()) + " ms)";
+}
+
+}  // namespace detail
+
+/// Writes the owner token and the remaining TTL, as in `TOKEN (expires in 9500 ms)`. Control characters are escaped.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& stream,
+                                             const acquirable::holder_info& holder) {
+    return stream << detail::describe(holder);
+}
 
 }  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -4,8 +4,11 @@
 /// The events by which an application monitors its locks.
 
 #include <chrono>
+#include <iosfwd>
+#include <string>
 #include <string_view>
 
+#include <tranca/detail/util/strings.hpp>
 #include <tranca/time.hpp>
 
 namespace tranca {
@@ -17,7 +20,7 @@ inline namespace TRANCA_ABI {
 /// #include <iostream>
 ///
 /// connection.on_event([](const tranca::event& e) {
-///     if (is_failure(e.type)) std::cerr << to_string(e.type) << ' ' << e.key << ": " << e.detail << '\n';
+///     if (is_failure(e.type)) std::cerr << e << '\n';
 /// });
 /// @endcode
 ///
@@ -91,6 +94,30 @@ struct event {
     case event::kind::released: return "released";
     }
     return "unknown";
+}
+
+namespace detail {
+
+[[nodiscard]] inline std::string describe(const event& e) {
+    auto line = std::string{to_string(e.type)} + " \"" + printable(e.key, std::string::npos) + '"';
+    if (e.type != event::kind::asked) line += " after " + std::to_string(e.elapsed / milliseconds{1}) + " ms";
+    if (!e.detail.empty()) line += ": " + on_one_line(e.detail);
+    return line;
+}
+
+}  // namespace detail
+
+/// Writes the result of to_string() to a stream.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& stream, event::kind type) {
+    return stream << to_string(type);
+}
+
+/// Writes a log line without a newline, such as `lease_lost "lock:report" after 9000 ms: REASON`. Control characters
+/// are escaped.
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& stream, const event& e) {
+    return stream << detail::describe(e);
 }
 
 }  // namespace TRANCA_ABI

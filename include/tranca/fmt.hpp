@@ -1,16 +1,20 @@
 #pragma once
 
 /// @file
-/// Lets fmt format a release_result, an errc or an error, with the format specifiers of a string. This header is
-/// optional, and the only one that needs fmt.
+/// Lets fmt and spdlog format an event, an event::kind, a holder_info, a release_result, an errc or an error, with the
+/// format specifiers of a string. This header is optional, and the only one that needs fmt.
 
 #include <tranca/detail/util/require_cxx17.hpp>
 
 #include <string_view>
 
+#ifndef FMT_FORMAT_H_  // spdlog may already have included its bundled copy.
 #include <fmt/format.h>
+#endif
 
+#include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
+#include <tranca/event.hpp>
 #include <tranca/release_result.hpp>
 
 /// @cond INTERNAL
@@ -44,5 +48,31 @@ struct fmt::formatter<tranca::error> : formatter<std::string_view> {
 
 template <>
 struct fmt::formatter<tranca::lease_lost> : formatter<tranca::error> {};
+
+// These three print as operator<< does. They are partial specializations, so that an application can keep its own.
+
+template <class Char>
+struct fmt::formatter<tranca::event::kind, Char> : formatter<std::string_view> {
+    template <class Context>
+    auto format(tranca::event::kind type, Context& context) const {
+        return formatter<std::string_view>::format(tranca::to_string(type), context);
+    }
+};
+
+template <class Char>
+struct fmt::formatter<tranca::event, Char> : formatter<std::string_view> {
+    template <class Context>
+    auto format(const tranca::event& e, Context& context) const {
+        return formatter<std::string_view>::format(tranca::detail::describe(e), context);
+    }
+};
+
+template <class Char>
+struct fmt::formatter<tranca::acquirable::holder_info, Char> : formatter<std::string_view> {
+    template <class Context>
+    auto format(const tranca::acquirable::holder_info& holder, Context& context) const {
+        return formatter<std::string_view>::format(tranca::detail::describe(holder), context);
+    }
+};
 
 /// @endcond

@@ -61,6 +61,17 @@ inline void append_hex(std::string& text, unsigned char byte) {
     return text;
 }
 
+/// Escapes only the control characters, for a message in which printable() may already have escaped some parts.
+[[nodiscard]] inline std::string on_one_line(std::string_view message) {
+    std::string text;
+    for (const char each : message) {
+        const auto byte = static_cast<unsigned char>(each);
+        if (byte < ' ' || byte == 0x7f) append_hex(text.append("\\x"), byte);
+        else text += each;
+    }
+    return text;
+}
+
 }  // namespace detail
 }  // namespace TRANCA_ABI
 }  // namespace tranca
