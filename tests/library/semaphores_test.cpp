@@ -303,5 +303,31 @@ TEST_F(AtomicSemaphore, NeedsOnlyTheDocumentedPermissions) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
+using PermitHolders = library_fixture;
+
+TEST_F(PermitHolders, AreListedUnlessTheyHaveExpired) {
+    const atomic_semaphore calls{redis, "calls", 3, {1h}};
+    EXPECT_THAT(calls.holders(), IsEmpty());
+    const auto last = calls.acquire();
+    const auto first = atomic_semaphore{redis, "calls", 3, {1min}}.acquire();
+    atomic_semaphore{redis, "calls", 3, {1s}}.acquire().abandon();
+    std::this_thread::sleep_for(1'100ms);
+
+    const auto holders = calls.holders();
+    ASSERT_EQ(holders.size(), 2U);
+    EXPECT_EQ(holders[0].owner_token, first.owner_token());
+    EXPECT_THAT(holders[0].remaining.value(), AllOf(::testing::Gt(50s), ::testing::Lt(59s)));
+    EXPECT_EQ(holders[1].owner_token, last.owner_token());
+    EXPECT_EQ(raw.checked_command({"ZCARD", calls.main_key()}), 3) << "listing writes nothing";
+    EXPECT_EQ(calls.release(holders[0].owner_token), release_result::released);
+    EXPECT_EQ(calls.holders().size(), 1U);
+}
+
+TEST_F(PermitHolders, NameTheKeyInAnError) {
+    const atomic_semaphore calls{redis, "calls", 3};
+    raw.checked_command({"SET", calls.main_key(), "text"});
+    EXPECT_TRUE(fails_with(errc::wrong_type, calls.main_key(), [&] { return calls.holders(); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <tranca/detail/leases/atomic_permit_store.hpp>
 #include <tranca/semaphores/counting_semaphore.hpp>
@@ -46,6 +47,35 @@ public:
                      const atomic_semaphore_options& options = {})
         : counting_semaphore(std::make_shared<detail::atomic_permit_store>(server, name, limit, options), limit,
                              {options.poll, options.max_poll}) {}
+
+    /// Lists who holds the permits, in one round trip that writes nothing. Use it only for diagnosis, because the
+    /// answer may already be outdated. Passing a token to release() frees its permit, but does not stop its holder.
+    ///
+    /// @return the owner token and remaining TTL of each permit that has not expired, in the order of their expiry.
+    /// @throws error if Redis is unavailable or rejects a command.
+    [[nodiscard]] std::vector<holder_info> holders() const {
+        constexpr std::string_view list_permits = R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local permits, live = redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES'), {}
+for i = 1, #permits, 2 do
+  local owner, remaining = permits[i], permits[i + 1] - now
+  if remaining > 0 then table.insert(live, {owner, remaining}) end
+end
+return live
+)lua";
+        try {
+            const auto permits = store().query([&] {
+                return store().redis.command({"EVAL", list_permits, "1", main_key()});
+            });
+            std::vector<holder_info> result;
+            for (const auto& each : permits)
+                result.push_back({each[0].text(), milliseconds{each[1].integer()}});
+            return result;
+        } catch (const error& failure) {
+            throw store().cannot("list the holders of", failure);
+        }
+    }
 
 private:
     // Each permit is scored by its expiry. ZADD is the first write, so that a server that is out of memory rejects it.
