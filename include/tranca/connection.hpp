@@ -145,7 +145,7 @@ public:
 
     /// Runs one command, and never applies it twice unless the connection forwards with delivery::may_resend. A
     /// blocking command such as BLPOP occupies a context that a renewal or release may need, so give it a connection of
-    /// its own.
+    /// its own. **It must block for less than `command_timeout`**, or it can pop an element that nobody receives.
     ///
     /// @return the reply.
     /// @throws error with errc::invalid_argument, before sending anything, for an empty or stateful command.

@@ -313,6 +313,18 @@ TEST_F(Connection, TimesOutOnScheduleDespiteSignals) {
 
 TEST_F(Connection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
 
+TEST_F(Connection, NamesTheRemedyIfABlockingCommandTimesOut) {
+    const connection impatient{options_for(proxy.where(), 200ms)};
+    const auto has_remedy = HasSubstr("block for less than command_timeout");
+    for (const auto& each : command_list{{"blpop", "jobs", 5}, {"XREAD", "BLOCK", 0, "STREAMS", "log", "$"}}) {
+        EXPECT_THAT(error_of([&] { return impatient.command(each); }).what(), has_remedy);
+        EXPECT_THAT(error_of([&] { return impatient.pipeline({{"PING"}, each}); }).what(), has_remedy);
+    }
+    EXPECT_THAT(error_of([&] { return impatient.command("BLPOP", "jobs", -1); }).what(), Not(has_remedy));
+    proxy.black_hole(direction::to_server);
+    EXPECT_THAT(error_of([&] { return impatient.command("XREAD", "STREAMS", "log", 0); }).what(), Not(has_remedy));
+}
+
 TEST_F(Connection, IsNotInheritedWhileItConnects) {
     const auto inheritable_descriptors = [] {
         int count = 0;

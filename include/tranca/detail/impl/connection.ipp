@@ -2,6 +2,7 @@
 
 #include <tranca/connection.hpp>
 
+#include <algorithm>
 #include <utility>
 
 #include <tranca/detail/protocol/failed_command.hpp>
@@ -40,6 +41,22 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ")");
 }
 
+[[nodiscard]] inline bool is_blocking(const command_words& command) {
+    const auto is_block_option = [](std::string_view word) { return is_one_of(word, {"BLOCK"}); };
+    if (is_one_of(command.front(), {"XREAD", "XREADGROUP"}))
+        return std::any_of(command.begin(), command.end(), is_block_option);
+    return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
+                                       "BZMPOP", "WAIT", "WAITAOF"});
+}
+
+/// Adds the remedy to the error of a blocking command that was sent and has timed out.
+[[nodiscard]] inline error with_blocking_hint(const std::vector<command_words>& commands, const error& cause) {
+    const bool is_unanswered = cause.reason() == errc::timeout && cause.in_doubt();
+    if (!is_unanswered || std::none_of(commands.begin(), commands.end(), is_blocking)) return cause;
+    return with_text(cause,
+                     cause.text() + "; a command must block for less than command_timeout, or its result can be lost");
+}
+
 /// Like with_names_of(), but names only the command of a transaction that has failed.
 [[nodiscard]] inline error with_name_of_failed(const std::vector<command_words>& commands,
                                                const failed_command& cause) {
@@ -76,7 +93,7 @@ TRANCA_INLINE reply connection::command(const arguments& name_and_arguments) con
     try {
         return run(kind, [&] { return state_->redis->application_command(words); });
     } catch (const error& failure) {
-        throw detail::with_names_of({words}, failure);
+        throw detail::with_names_of({words}, detail::with_blocking_hint({words}, failure));
     }
 }
 
@@ -96,7 +113,7 @@ TRANCA_INLINE std::vector<reply> connection::pipeline(const command_list& comman
     try {
         return run(detail::operation::application_command, [&] { return state_->redis->pipeline(words); });
     } catch (const error& failure) {
-        throw detail::with_names_of(words, failure);
+        throw detail::with_names_of(words, detail::with_blocking_hint(words, failure));
     }
 }
 
