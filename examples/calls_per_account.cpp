@@ -6,12 +6,14 @@
 // see its permits return within three seconds.
 
 #include <chrono>
+#include <cstdio>
 #include <functional>
 #include <future>
-#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -34,7 +36,8 @@ std::string handle_call(tranca::connection& redis, const std::string& account) {
 
 void run_worker(tranca::connection& redis, const std::string& account) {
     const auto status = handle_call(redis, account);
-    std::cout << account + ": " + status + '\n' << std::flush;
+    fmt::print("{}: {}\n", account, status);
+    std::fflush(stdout);
 }
 
 }  // namespace
@@ -51,6 +54,6 @@ int main(int argc, char** argv) try {
     for (auto& worker : workers)
         worker.get();
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

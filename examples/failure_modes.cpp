@@ -16,17 +16,18 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
 #include <future>
-#include <iomanip>
-#include <iostream>
 #include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <string>
 #include <thread>
+
+#include <fmt/format.h>
 
 #include <tranca/adapters/pool.hpp>
 #include <tranca/tranca.hpp>
@@ -434,45 +435,46 @@ int main() try {
     const temporary_redis server;
     connection redis = server.connect();
     const auto show = [&](const char* name, const std::string& result) {
-        std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
+        fmt::print("   {:<19}{}\n", name, result);
+        std::fflush(stdout);
         redis.command("FLUSHALL");
     };
 
-    std::cout << "A is killed while it holds the lock. B tries one second later.\n";
+    fmt::print("A is killed while it holds the lock. B tries one second later.\n");
     const naive_lock naive{redis, "demo"};
     const timeout_lock short_timeout{redis, "demo", {.ttl = short_ttl}};
     const timeout_lock long_timeout{redis, "demo", {.ttl = long_ttl}};
     show("naive_lock", crash_while_holding(redis, naive, naive));
     show("timeout_lock", crash_while_holding(redis, short_timeout, long_timeout));
 
-    std::cout << "A is killed after the first command of its acquire.\n";
+    fmt::print("A is killed after the first command of its acquire.\n");
     const px_lock long_px{redis, "demo", {.ttl = long_ttl}};
     show("timeout_lock", crash_after_first_command(redis, long_timeout));
     show("px_lock", crash_after_first_command(redis, long_px));
 
-    std::cout << "A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
+    fmt::print("A is paused beyond its lease. B gets the lock and writes. Then A writes.\n");
     show("px_lock", pause_before_writing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
     show("px_lock + commit()", pause_before_committing(redis, px_lock{redis, "demo", {.ttl = short_ttl}}, long_px));
     show("fenced_lock",
          pause_before_writing(redis, fenced_lock{redis, "demo", {short_ttl}}, fenced_lock{redis, "demo", {long_ttl}}));
 
-    std::cout << "A and B lock two accounts in opposite order, and each makes a transfer.\n";
+    fmt::print("A and B lock two accounts in opposite order, and each makes a transfer.\n");
     show("two px_locks", transfer_under_px_locks(redis));
     show("multi_lock", transfer_under_multi_lock(redis));
 
-    std::cout << "A always holds one of two accounts, and alternates between them. B tries 100 times.\n";
+    fmt::print("A always holds one of two accounts, and alternates between them. B tries 100 times.\n");
     show("multi_lock", overlap_single_locks(redis, multi_lock{redis, {"alice", "bob"}, {long_ttl}}));
     show("px_lock", overlap_single_locks(redis, px_lock{redis, "alice", {long_ttl}}));
 
-    std::cout << "A takes the lock again right after each release, between two polls of the waiting B.\n";
+    fmt::print("A takes the lock again right after each release, between two polls of the waiting B.\n");
     show("px_lock", reacquire_at_once<px_lock>(server));
     show("fifo_lock", reacquire_at_once<fifo_lock>(server));
 
-    std::cout << "A holds the only permit. B tries with a clock that is 10 ms slow.\n";
+    fmt::print("A holds the only permit. B tries with a clock that is 10 ms slow.\n");
     show("clock_semaphore", skewed_clock<clock_semaphore>(redis, -10ms));
     show("fair_semaphore", skewed_clock<fair_semaphore>(redis, -10ms));
 
-    std::cout << "A and B race for the last permit. B overtakes A between two commands.\n";
+    fmt::print("A and B race for the last permit. B overtakes A between two commands.\n");
     const auto enter_fair = [&] {
         return fair_semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
@@ -485,30 +487,32 @@ int main() try {
     show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
     show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
-    std::cout << "A is killed while it acquires one of five permits. Then B tries.\n";
+    fmt::print("A is killed while it acquires one of five permits. Then B tries.\n");
     show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{redis, "demo", 5, {long_ttl}, {long_ttl}}));
     show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{redis, "demo", 5, {long_ttl}}));
 
-    std::cout << "A holds the only permit. B tries with a clock that is fast by more than the TTL.\n";
+    fmt::print("A holds the only permit. B tries with a clock that is fast by more than the TTL.\n");
     show("guarded_semaphore", skewed_clock<guarded_semaphore>(redis, long_ttl + 1s));
     show("atomic_semaphore", server_clock(redis));
 
-    std::cout << "A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
+    fmt::print("A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n");
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
     show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
-    std::cout << "   A permit has no fencing token, so protect such a write with a fenced_lock or commit().\n";
+    fmt::print("   A permit has no fencing token, so protect such a write with a fenced_lock or commit().\n");
 
-    std::cout << "A holds the lock, and a master crashes. Its replica, if it has one, lags and is promoted. "
-                 "Then B tries.\n";
+    fmt::print(
+        "A holds the lock, and a master crashes. Its replica, if it has one, lags and is promoted. "
+        "Then B tries.\n");
     show("px_lock", fail_over_to_replica());
     show("redlock", crash_one_of_three());
 
-    std::cout << "A holds a redlock on two of three masters. One of the two crashes and loses its data. "
-                 "Then B tries.\n";
+    fmt::print(
+        "A holds a redlock on two of three masters. One of the two crashes and loses its data. "
+        "Then B tries.\n");
     show("immediate restart", crash_in_bare_majority(restart::immediately));
     show("delayed restart", crash_in_bare_majority(restart::after_ttl));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return EXIT_FAILURE;
 }

@@ -9,9 +9,11 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
-#include <iostream>
+#include <cstdio>
 #include <string>
 #include <thread>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -34,10 +36,12 @@ void lead_if_elected(const tranca::fenced_lock& leadership, const std::string& a
 
     const auto term = held.fence().value();
     held.transaction({{"HSET", record_key, "owner", held.owner_token(), "term", term, "address", address}});
-    std::cout << address << " leads in term " << term << std::endl;
+    fmt::print("{} leads in term {}\n", address, term);
+    std::fflush(stdout);
     while (held && !is_stopping)
         std::this_thread::sleep_for(100ms);  // Do one short step of the work here, and send `term` with each request.
-    std::cout << address << " steps down" << std::endl;
+    fmt::print("{} steps down\n", address);
+    std::fflush(stdout);
 }
 
 void stand_for_election(const tranca::fenced_lock& leadership, const std::string& address) {
@@ -48,7 +52,7 @@ void stand_for_election(const tranca::fenced_lock& leadership, const std::string
             lead_if_elected(leadership, address);
         } catch (const tranca::error& failure) {
             if (!failure.temporary() && failure.code() != tranca::errc::lease_lost) throw;
-            std::cerr << failure.what() << '\n';
+            fmt::print(stderr, "{}\n", failure.what());
             std::this_thread::sleep_for(500ms);  // A wait that begins during an outage fails at once.
         }
     }
@@ -61,10 +65,10 @@ void print_leader(const tranca::connection& redis, const tranca::fenced_lock& le
     const auto holder = replies[0];
     const auto record = replies[1];
     if (holder.is_nil() || record[0].is_nil() || record[0].text() != holder.text()) {
-        std::cout << "nobody leads\n";
+        fmt::print("nobody leads\n");
         return;
     }
-    std::cout << record[2].text() << " leads in term " << record[1].text() << '\n';
+    fmt::print("{} leads in term {}\n", record[2].text(), record[1].text());
 }
 
 }  // namespace
@@ -82,6 +86,6 @@ int main(int argc, char** argv) try {
         print_leader(redis, leadership);
     }
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

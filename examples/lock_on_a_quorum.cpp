@@ -4,10 +4,12 @@
 //
 // The masters must not replicate each other. One that has lost its data must stay down for the TTL.
 
-#include <iostream>
+#include <cstdio>
 #include <string>
 #include <thread>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -20,19 +22,20 @@ int main(int argc, char** argv) try {
 
     const auto held = invoices.try_acquire_for(10s);  // Throws if no majority answers.
     if (!held) {
-        std::cerr << "someone else is writing the invoices\n";
+        fmt::print(stderr, "someone else is writing the invoices\n");
         return 1;
     }
     for (int invoice = 1; invoice <= 3; ++invoice) {
         if (!held) {
-            std::cerr << "the lock has expired\n";
+            fmt::print(stderr, "the lock has expired\n");
             return 1;
         }
         // A pause can begin after that check, so real storage must reject a token below the largest it has seen.
-        std::cout << "writing invoice " << invoice << " with fencing token " << held.fence().value() << std::endl;
+        fmt::print("writing invoice {} with fencing token {}\n", invoice, held.fence().value());
+        std::fflush(stdout);
         std::this_thread::sleep_for(100ms);
     }
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

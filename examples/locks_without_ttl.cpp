@@ -5,10 +5,12 @@
 // A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program
 // only reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
 
-#include <iostream>
+#include <cstdio>
 #include <set>
 #include <stdexcept>
 #include <string>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -44,11 +46,11 @@ int main(int argc, char** argv) try {
         constexpr int no_ttl = -1;
         const auto state = redis.transaction({{"PTTL", key}, {"GET", key}});
         if (state[0].integer() != no_ttl) continue;
-        std::cout << key << " is held by " << state[1].text() << '\n';  // An owner token names its host and process.
+        fmt::print("{} is held by {}\n", key, state[1].text());  // An owner token names its host and process.
         ++count;
     }
-    std::cout << count << (count == 1 ? " lock" : " locks") << " without a TTL\n";
+    fmt::print("{} {} without a TTL\n", count, count == 1 ? "lock" : "locks");
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

@@ -5,10 +5,12 @@
 // Alice and Bob can each afford two items. Each of them tries to buy all six at once, with one thread per item.
 // The hash tag {market} matters only in a Cluster, where it keeps the keys of a purchase on one master.
 
+#include <cstdio>
 #include <future>
-#include <iostream>
 #include <string>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -48,11 +50,11 @@ int main(int argc, char** argv) try {
         sold += purchase.get() ? 1 : 0;
 
     const auto funds = redis.command("HMGET", "{market}:funds", "alice", "bob", "seller");
-    std::cout << sold << " items sold\n";
-    std::cout << "alice has " << funds[0].real() << "\nbob has " << funds[1].real() << '\n';
-    std::cout << "the seller has " << funds[2].real() << '\n';
+    fmt::print("{} items sold\n", sold);
+    fmt::print("alice has {:.2f}\nbob has {:.2f}\n", funds[0].real(), funds[1].real());
+    fmt::print("the seller has {:.2f}\n", funds[2].real());
     redis.command("DEL", "{market}:offers", "{market}:funds", "{market}:inventory:alice", "{market}:inventory:bob");
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

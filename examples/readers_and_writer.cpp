@@ -4,10 +4,12 @@
 //     readers_and_writer [URL]         prints a report
 //     readers_and_writer URL AMOUNT    transfers the amount from Alice to Bob
 
-#include <iostream>
+#include <cstdio>
 #include <stdexcept>
 #include <string>
 #include <thread>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -24,7 +26,7 @@ void report(const tranca::connection& redis, const tranca::read_write_lock& acco
     // The two values belong together only if the lease has lasted until now.
     const auto outcome = reading.release();
     if (outcome != tranca::release_result::released) throw std::runtime_error{"the read lock may have been lost"};
-    std::cout << "alice has " << alice << " and bob has " << bob << '\n';
+    fmt::print("alice has {} and bob has {}\n", alice, bob);
 }
 
 void transfer(const tranca::read_write_lock& accounts, int amount) {
@@ -40,6 +42,6 @@ int main(int argc, char** argv) try {
     if (argc > 2) transfer(accounts, std::stoi(argv[2]));
     else report(redis, accounts);
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

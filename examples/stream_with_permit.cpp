@@ -5,10 +5,12 @@
 // The account may have one stream. The main thread shows that it outlasts the TTL, and then deletes its permit.
 
 #include <chrono>
+#include <cstdio>
 #include <future>
-#include <iostream>
 #include <string>
 #include <thread>
+
+#include <fmt/format.h>
 
 #include <tranca/tranca.hpp>
 
@@ -34,13 +36,13 @@ void serve(tranca::guard acquired) {
     tranca::renewal_options options;
     options.max_hold = 1h;  // No stream keeps its permit for much longer than this.
     options.on_lost = [&](const tranca::error& loss) {
-        std::cout << "closing the stream: " << loss.what() << '\n';
+        fmt::print("closing the stream: {}\n", loss.what());
         stream.close();
     };
     const tranca::renewing_guard permit{std::move(acquired), options};
     while (stream.read())
-        std::cout << "forwarding a message\n";
-    std::cout << "the stream has ended\n";
+        fmt::print("forwarding a message\n");
+    fmt::print("the stream has ended\n");
 }
 
 }  // namespace
@@ -55,12 +57,12 @@ int main(int argc, char** argv) try {
 
     std::this_thread::sleep_for(4s);
     const bool is_refused = streams.try_acquire().empty();
-    std::cout << "a second stream is " << (is_refused ? "refused" : "admitted") << " after two TTLs\n";
+    fmt::print("a second stream is {} after two TTLs\n", is_refused ? "refused" : "admitted");
 
-    std::cout << "the permit is deleted\n";
+    fmt::print("the permit is deleted\n");
     redis.command("DEL", streams.main_key());
     first.get();
 } catch (const std::exception& failure) {
-    std::cerr << failure.what() << '\n';
+    fmt::print(stderr, "{}\n", failure.what());
     return 1;
 }

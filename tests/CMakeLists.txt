@@ -32,6 +32,9 @@ endif()
 set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every directory that adds tests")
 
 find_program(PYTHON3 python3)
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
 
 # Test code takes longer to compile than to run, so it is not optimized. The library keeps its own flags.
 function(tranca_test_flags target)
@@ -145,7 +148,7 @@ function(tranca_add_test_directories)
 endfunction()
 
 add_subdirectory(support)
-tranca_add_test_directories(library checks examples)
+tranca_add_test_directories(library checks examples gateway)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
   tranca_add_test_directories(redis_plus_plus docs package portability verify)

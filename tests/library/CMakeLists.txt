@@ -3,10 +3,7 @@ set_source_files_properties(long_outage_test.cpp contract/recovery_test.cpp PROP
 tranca_add_tests(library_test *_test.cpp BY_FILE)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
-# The library is also tested on machines without fmt, which only tranca/fmt.hpp needs.
-if(NOT TARGET fmt::fmt)
-  find_package(fmt QUIET)
-endif()
+# The library is also tested on machines without fmt, which only tranca/fmt.hpp and the examples need.
 if(TARGET fmt::fmt)
   target_link_libraries(library_test PRIVATE fmt::fmt)
 else()
@@ -64,7 +61,7 @@ if(TRANCA_HAS_TLS)
   target_compile_definitions(library_test PRIVATE TRANCA_TEST_STATIC_GUARD="$<TARGET_FILE:static_guard>")
 endif()
 
-if(TRANCA_BUILD_EXAMPLES)
+if(TRANCA_BUILD_EXAMPLES AND TARGET fmt::fmt)
   add_dependencies(library_test tranca_examples)
   target_compile_definitions(library_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_first_lock>")
 endif()
