@@ -1,7 +1,8 @@
 # Compiles and runs the C++ examples of the README, the guides and the public headers.
 
-if(NOT PYTHON3)
-  tranca_add_skipped(docs_test python3)
+find_package(spdlog QUIET)
+if(NOT PYTHON3 OR NOT spdlog_FOUND OR NOT TARGET tranca_locking_loop)
+  tranca_add_skipped(docs_test "python3, spdlog or Asio")
   return()
 endif()
 
@@ -28,11 +29,12 @@ foreach(source IN LISTS sources)
   set(target docs_test_${program})
   add_executable(${target} "${source}")
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${program} CXX_STANDARD 17)
-  if(program STREQUAL "snippets_cxx20")
+  if(program MATCHES "_cxx20$")
     set_target_properties(${target} PROPERTIES CXX_STANDARD 20)
   endif()
   target_include_directories(${target} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
-  target_link_libraries(${target} PRIVATE tranca::tranca $<TARGET_NAME_IF_EXISTS:tranca_redis_plus_plus>)
+  target_link_libraries(${target} PRIVATE tranca::tranca tranca_locking_loop spdlog::spdlog
+                                          $<TARGET_NAME_IF_EXISTS:tranca_redis_plus_plus>)
   # A discarded guard releases its lock at once, and compilers accept some of C++20 as an extension.
   target_compile_options(${target} PRIVATE -Werror=unused-result -pedantic-errors)
   tranca_test_flags(${target})
