@@ -35,6 +35,7 @@ TEST(EpochPolicy, BelievesALowerEpochOnlyIfAMajorityConfirmsIt) {
         {"a lost epoch, and a later failover",
          {{0s, agreeing, keep}, {5s, agreeing, believe}, {6s, in_touch, believe}}},
         {"a failover while confirming", {{0s, agreeing, keep}, {1s, in_touch, suspend}, {5s, in_touch, believe}}},
+        {"a stale answer while suspended", {{0s, in_touch, suspend}, {1s, lower(ours, {silent, silent}), suspend}}},
         {"another port", {{0s, lower(other_port, {heard, heard}), suspend}}},
         {"a stale sentinel", {{0s, cut_off, keep}, {1h, cut_off, keep}}},
         {"a sentinel that has just been cut off", {{0s, in_touch, suspend}, {5s, cut_off, keep}}},

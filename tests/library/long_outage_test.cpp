@@ -77,9 +77,10 @@ protected:
             }
         });
         is_frozen = false;
-        for (const auto& [name, timeouts] : longest_)
+        for (const auto& [name, timeouts] : longest_) {
             std::cout << name << ": " << timeouts << " timeouts\n";
-        EXPECT_GT(longest_["try_acquire"], 0.9) << "the calls have not reached the frozen server";
+            EXPECT_GT(timeouts, 0.9) << name << " has never waited for the frozen server";
+        }
     }
 
     [[nodiscard]] connection_options options(const address& where) const {

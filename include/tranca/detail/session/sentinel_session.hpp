@@ -47,21 +47,22 @@ public:
 
     [[nodiscard]] verdict on_answer(const sentinel_answer& answer, clock::time_point now) noexcept {
         if (!has_lower_epoch(answer)) return verdict::believe;
-        if (!majority_since_ && hears_majority(answer)) majority_since_ = now;
-        if (!majority_since_) return verdict::keep_master;
+        if (!pending_ && hears_majority(answer)) pending_ = {now + confirmation_time, verdict::keep_master};
+        if (!pending_) return verdict::keep_master;
 
-        if (now - *majority_since_ >= confirmation_time) {
-            majority_since_.reset();
+        if (now >= pending_->due) {
+            pending_.reset();
             return hears_majority(answer) ? verdict::believe : verdict::keep_master;
         }
         const auto& ours = believed_->master;
         const bool names_our_master = answer.master.host == ours.host && answer.master.port == ours.port;
-        return names_our_master ? verdict::keep_master : verdict::suspend_requests;
+        if (!names_our_master) pending_->meanwhile = verdict::suspend_requests;
+        return pending_->meanwhile;
     }
 
     void on_believed(const sentinel_answer& answer) {
         believed_ = answer;
-        majority_since_.reset();
+        pending_.reset();
     }
 
 private:
@@ -84,8 +85,14 @@ private:
         return heard > known / 2 && heard >= answer.quorum;
     }
 
+    // A lower epoch needs a majority twice, at its first answer and again once it is due.
+    struct confirmation {
+        clock::time_point due;
+        verdict meanwhile;
+    };
+
     std::optional<sentinel_answer> believed_;
-    std::optional<clock::time_point> majority_since_;  // Set while a lower epoch with a majority awaits confirmation.
+    std::optional<confirmation> pending_;
 };
 
 /// The session of a `redis-sentinel://` URL, which sends each request to whichever server the sentinels name.
