@@ -2,8 +2,9 @@ if(NOT TARGET fmt::fmt)
   find_package(fmt QUIET)
 endif()
 find_path(TRANCA_ASIO_INCLUDE_DIR asio.hpp)
-if(NOT TRANCA_ASIO_INCLUDE_DIR OR NOT TARGET fmt::fmt OR NOT cxx_std_20 IN_LIST CMAKE_CXX_COMPILE_FEATURES)
-  message(STATUS "tranca: the gateway example is not built, because Asio, fmt or C++20 is missing.")
+if(NOT TRANCA_ASIO_INCLUDE_DIR OR NOT TARGET fmt::fmt OR NOT cxx_std_20 IN_LIST CMAKE_CXX_COMPILE_FEATURES
+   OR CMAKE_CROSSCOMPILING)
+  message(STATUS "tranca: the gateway example is not built, because it needs Asio, fmt and a native C++20 compiler.")
   return()
 endif()
 

@@ -1,5 +1,5 @@
 // An HTTP gateway that forwards at most five concurrent calls of each account to a backend. All copies of it that use
-// the same Redis share that limit.
+// the same Redis share that limit. The backend has to abort a call whose socket is closed.
 //
 //     gateway URL PORT BACKEND_PORT [SECONDS]
 //

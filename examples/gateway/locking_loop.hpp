@@ -14,11 +14,16 @@
 
 #include <tranca/tranca.hpp>
 
-/// An event loop, and the threads that make its blocking calls to Redis.
+/// Polling with try_acquire() never joins the queue of a fifo_lock or read_write_lock, and so would starve.
+template <class Lock>
+concept works_by_polling = !std::is_same_v<Lock, tranca::fifo_lock> && !std::is_same_v<Lock, tranca::read_lock>;
+
+/// An event loop, and the 16 threads that make its blocking calls to Redis. The connection should allow as many
+/// concurrent requests, as it does by default.
 ///
-/// To shut down, stop context(), and destroy this object once run() has returned. That destroys the unfinished
-/// coroutines, and waits until their locks are released or have expired. Whatever those coroutines refer to must
-/// therefore outlive this object, whereas no guard may.
+/// To shut down, stop context(), and destroy this object once run() has returned. That drops the calls that have not
+/// begun, destroys the unfinished coroutines, and waits until their locks are released or have expired. Whatever those
+/// coroutines refer to must therefore outlive this object, whereas no guard may.
 class locking_loop {
 public:
     [[nodiscard]] asio::io_context& context() { return context_; }
@@ -28,13 +33,10 @@ public:
     ///
     /// @tparam Guard A tranca::guard, or a tranca::renewing_guard for work that can outlast the TTL.
     /// @return null if the lock has stayed busy. Otherwise, `*result` is true until the lease ends, and the last copy
-    /// of
-    ///     the pointer releases the lock in the background.
+    ///     of the pointer releases the lock in the background.
     /// @throws tranca::error if any attempt fails.
-    template <class Guard = tranca::guard, class Lock>
+    template <class Guard = tranca::guard, works_by_polling Lock>
     asio::awaitable<std::shared_ptr<Guard>> try_acquire_for(Lock lock, std::chrono::duration<double> wait) {
-        static_assert(!std::is_same_v<Lock, tranca::fifo_lock> && !std::is_same_v<Lock, tranca::read_lock>,
-                      "polling with try_acquire() never joins the queue of a fifo_lock or read_write_lock");
         using namespace std::chrono_literals;
         const auto deadline = tranca::clock::now() + wait;
 
@@ -60,9 +62,10 @@ public:
 
     /// Calls `function` on another thread, and returns its result or throws its exception. Use this for commit(),
     /// extend(), release() and your own commands, but never to wait for a lock.
+    /// The function has to be a variable, because g++ 11 and 12 destroy a temporary lambda twice in a co_await.
     template <class Function>
-    auto call(Function function) {
-        return run_on(calls_, std::move(function));
+    auto call(Function& function) {
+        return run_on(calls_, function);
     }
 
 private:
@@ -72,9 +75,13 @@ private:
         ~draining_pool() { join(); }
     };
 
-    template <class Function, class Result = std::invoke_result_t<Function>>
-    asio::awaitable<Result> run_on(asio::thread_pool& threads, Function function) {
-        std::packaged_task<Result()> task{std::move(function)};
+    template <class Function, class Result = std::invoke_result_t<Function&>>
+    asio::awaitable<Result> run_on(asio::thread_pool& threads, Function& function) {
+        return run_task(threads, std::packaged_task<Result()>{function});
+    }
+
+    template <class Result>
+    asio::awaitable<Result> run_task(asio::thread_pool& threads, std::packaged_task<Result()> task) {
         auto result = task.get_future();
         const auto keep_loop_running = asio::make_work_guard(context_);
         const auto start = [&](auto handler) {
@@ -98,8 +105,8 @@ private:
 
     // The pools are separate, so that a holder never queues behind the waiters. Members are destroyed from the bottom
     // up, and each one posts only to those above it.
-    draining_pool releases_{8};
+    draining_pool releases_{6};
     asio::io_context context_;
     asio::thread_pool calls_{4};
-    asio::thread_pool attempts_{8};
+    asio::thread_pool attempts_{6};
 };

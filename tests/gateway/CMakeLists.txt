@@ -4,6 +4,8 @@ if(TARGET tranca_example_gateway AND PYTHON3)
   add_custom_target(tested_gateway DEPENDS tranca_example_gateway)
   tranca_add_check(example_gateway "${PYTHON3}" "${CMAKE_CURRENT_SOURCE_DIR}/gateway_test.py"
                    "$<TARGET_FILE:tranca_example_gateway>")
+  tranca_add_tests(locking_loop_test locking_loop_test.cpp REAL_TIME)
+  target_link_libraries(locking_loop_test PRIVATE tranca_locking_loop)
 else()
   tranca_add_skipped(example_gateway "libasio-dev, fmt or python3")
 endif()
