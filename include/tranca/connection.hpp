@@ -14,9 +14,7 @@
 #include <tranca/adapter.hpp>
 #include <tranca/arguments.hpp>
 #include <tranca/detail/protocol/hiredis.hpp>
-#include <tranca/detail/recovery/recovery.hpp>
-#include <tranca/detail/renewal/standby_threads.hpp>
-#include <tranca/detail/waiting/lock_wait.hpp>
+#include <tranca/detail/recovery/connection_state.hpp>
 #include <tranca/event.hpp>
 #include <tranca/options.hpp>
 #include <tranca/reply.hpp>
@@ -24,33 +22,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
 class quorum_state;
 class server_store;
-
-/// What the locks and guards of one connection or quorum share.
-struct client_state {
-    // These three fields are explained at the functions of `session` that have the same names.
-    bool is_thread_safe = true;
-    bool can_reconnect = true;
-    int max_requests = 16;
-    process_local<local_queues> waiters;  ///< A forked child has none of its parent's threads.
-    process_local<standby_threads> renewal_threads;
-    std::function<void(const event&)> on_event;
-};
-
-/// What the copies of a connection share with each other, and with their locks and guards.
-struct connection_state : client_state {
-    explicit connection_state(std::shared_ptr<session> way_to_redis) : redis(std::move(way_to_redis)) {
-        is_thread_safe = redis->is_thread_safe();
-        can_reconnect = redis->can_reconnect();
-        max_requests = redis->max_requests();
-    }
-
-    const std::shared_ptr<session> redis;
-    recovery_state failures;
-};
-
 }  // namespace detail
 
 /// A blocking connection to Redis. It owns a small pool of hiredis contexts, or uses the application's own context,
