@@ -39,13 +39,15 @@ protected:
     }
 
     /// Returns how long the thread has to sleep, or zero if it makes its attempt now.
-    clock::duration sleep_of(thread& self) { return policy.attempt_or_postpone(self, now).value_or(now) - now; }
+    clock::duration sleep_of(thread& self) {
+        const auto next = policy.attempt_or_postpone(self, now);
+        if (std::holds_alternative<queue_policy::attempt_begun>(next)) return 0ms;
+        return std::get<queue_policy::postponed>(next).until - now;
+    }
 
     bool attempts(thread& self) { return sleep_of(self) == 0ms; }
 
-    bool waits_for_notification(thread& self) {
-        return policy.attempt_or_postpone(self, now) == clock::time_point::max();
-    }
+    bool waits_for_notification(thread& self) { return now + sleep_of(self) == clock::time_point::max(); }
 
     void release(const key_list& keys = {"a"}) {
         policy.on_release_sent(keys, now);

@@ -74,7 +74,7 @@ private:
     // For a lock with tickets, the local queue ends the pause as soon as the thread is its front.
     void wait_for_ticket(clock::duration poll_interval) {
         pause_in_local_queue(poll_interval);
-        if (!has_been_front()) return;  // The deadline has come, or the wait was canceled.
+        if (!may_take_ticket()) return;  // The deadline has come, or the wait was canceled.
         ticket_ = store_.new_ticket();
         last_advance_ = clock::now();
         status_ = ticket_status::unconfirmed;

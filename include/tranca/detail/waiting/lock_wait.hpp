@@ -70,7 +70,7 @@ protected:
     /// Tells the local queue that this thread starts an attempt without having asked for its turn.
     void announce_attempt() noexcept;
 
-    [[nodiscard]] bool has_been_front() const noexcept;
+    [[nodiscard]] bool may_take_ticket() const noexcept;
     [[nodiscard]] const poll_schedule& polling() const noexcept;
     [[nodiscard]] const wait_limit& caller_limit() const noexcept { return limit_; }
 

@@ -55,7 +55,7 @@ TRANCA_INLINE void lock_wait::begin() {
 
 TRANCA_INLINE void lock_wait::pause() {
     if (limit_.is_stopped()) return;
-    const auto time_at_front = has_been_front() ? clock::now() - *self_->front_since : clock::duration::zero();
+    const auto time_at_front = self_->front_since ? clock::now() - *self_->front_since : clock::duration::zero();
     const auto duration = policy_.next_pause(time_at_front, limit_.time_left());
     const auto delay = std::exchange(delay_, {});
     if (duration) pause_for((std::max)(*duration, delay));
@@ -93,9 +93,9 @@ TRANCA_INLINE void lock_wait::pause_in_local_queue(clock::duration poll_interval
 TRANCA_INLINE bool lock_wait::sleep_until_due(clock::time_point deadline) {
     std::unique_lock lock{queues_.mutex};
     for (auto now = clock::now(); now < deadline; now = clock::now()) {
-        const auto next_check = queues_.policy->attempt_or_postpone(*self_, now);
-        if (!next_check) return true;
-        self_->changed.wait_until(lock, (std::min)(*next_check, deadline));
+        const auto next = queues_.policy->attempt_or_postpone(*self_, now);
+        if (std::holds_alternative<queue_policy::attempt_begun>(next)) return true;
+        self_->changed.wait_until(lock, (std::min)(std::get<queue_policy::postponed>(next).until, deadline));
     }
     return false;
 }
@@ -105,7 +105,7 @@ TRANCA_INLINE void lock_wait::announce_attempt() noexcept {
     queue_policy::begin_attempt(*self_, clock::now());
 }
 
-TRANCA_INLINE bool lock_wait::has_been_front() const noexcept { return self_->front_since.has_value(); }
+TRANCA_INLINE bool lock_wait::may_take_ticket() const noexcept { return self_->has_ticket; }
 
 TRANCA_INLINE const poll_schedule& lock_wait::polling() const noexcept { return self_->terms.polling; }
 

@@ -20,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include <tranca/detail/waiting/wait_policy.hpp>
@@ -46,6 +47,8 @@ public:
         clock::time_point next_poll;
         /// When the thread first had its turn as the front. No other thread writes this member.
         std::optional<clock::time_point> front_since;
+        /// Whether the thread has been admitted to the queue on the server. No other thread writes this member.
+        bool has_ticket = false;
         /// When the current attempt began. Empty between attempts, and before the thread has joined a queue.
         std::optional<clock::time_point> attempt_start;
         bool has_held_back = false;
@@ -70,18 +73,20 @@ public:
         self.next_poll = now + pause;
     }
 
-    /// The time at which a thread has to check again, or `attempt_begun`.
-    using decision = std::optional<clock::time_point>;
-    static constexpr decision attempt_begun = std::nullopt;
+    struct attempt_begun {};
+    struct postponed {
+        clock::time_point until;  ///< When the thread has to check again, unless it is notified earlier.
+    };
+    using decision = std::variant<attempt_begun, postponed>;
 
     /// Begins the thread's next attempt if that is due.
     [[nodiscard]] decision attempt_or_postpone(waiter& self, clock::time_point now) noexcept {
         if (self.terms.has_tickets) return attempt_with_ticket_or_postpone(self, now);
 
         const auto turn = start_of_turn(self, now);
-        if (now < turn) return turn;
+        if (now < turn) return postponed{turn};
         if (!self.front_since) self.front_since = now;
-        if (now < self.line->held_back_until) return self.line->held_back_until;
+        if (now < self.line->held_back_until) return postponed{self.line->held_back_until};
 
         self.next_poll = (std::max)(self.next_poll, self.line->earliest_poll);
         return attempt_or_poll(self, now);
@@ -181,21 +186,21 @@ private:
     // front therefore makes an attempt at once to take its ticket, and ignores hold_back_once(). Once a thread has a
     // ticket, it no longer waits for its turn in the local queue.
     [[nodiscard]] decision attempt_with_ticket_or_postpone(waiter& self, clock::time_point now) noexcept {
-        const bool has_ticket = self.front_since.has_value();
-        if (has_ticket) return attempt_or_poll(self, now);
+        if (self.has_ticket) return attempt_or_poll(self, now);
 
         const auto turn = start_of_turn(self, now);
-        if (now < turn) return turn;
+        if (now < turn) return postponed{turn};
         self.front_since = now;
+        self.has_ticket = true;
         begin_attempt(self, now);
-        return attempt_begun;
+        return attempt_begun{};
     }
 
     // If there is a vacancy, the attempt begins at once. Otherwise, it is a poll, and polls are rate-limited.
     [[nodiscard]] decision attempt_or_poll(waiter& self, clock::time_point now) noexcept {
         if (self.line->vacancies == 0) return poll_or_postpone(self, now);
         begin_attempt(self, now);
-        return attempt_begun;
+        return attempt_begun{};
     }
 
     // Returns `now` if it is the thread's turn, and otherwise the time at which to check again. A thread has its turn
@@ -226,18 +231,18 @@ private:
     // do not delay their releases. If no slot is free, the poll is postponed. The delay grows with the number of keys,
     // because their many threads would otherwise do nothing but wake up and look for a slot.
     [[nodiscard]] decision poll_or_postpone(waiter& self, clock::time_point now) noexcept {
-        if (now < self.next_poll) return self.next_poll;
+        if (now < self.next_poll) return postponed{self.next_poll};
 
         const auto end = polls_.begin() + std::clamp(self.terms.max_requests / 2, 1, max_polls);
         const auto slot = std::find_if(polls_.begin(), end, [now](const auto& each) { return each.free_from <= now; });
         if (slot == end) {
             const milliseconds postponement{std::clamp<std::size_t>(queues_.size() / 4, 50, 500)};
             begin_pause(self, with_jitter(postponement), now);
-            return self.next_poll;
+            return postponed{self.next_poll};
         }
         begin_attempt(self, now);
         *slot = {&self, stall_time(self)};
-        return attempt_begun;
+        return attempt_begun{};
     }
 
     // While the threads of this connection pass a lock on without a break, other processes never find it free. After a
