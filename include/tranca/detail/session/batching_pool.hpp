@@ -7,6 +7,7 @@
 // The requests of a batch share any failure of their socket. That is why renewals, commits and the application's
 // commands never join one: a single silent socket would lose many leases, or leave many writes in doubt.
 
+#include <cassert>
 #include <cstddef>
 #include <future>
 #include <memory>
@@ -25,7 +26,10 @@ namespace detail {
 class request_batch {
 public:
     struct not_sent {};
-    using outcome = std::variant<not_sent, std::vector<reply>, error>;
+    struct interrupted {};  ///< The leader has run out of memory after it began to send.
+    using outcome = std::variant<not_sent, interrupted, std::vector<reply>, error>;
+
+    enum class phase { waiting_for_context, sent, finished };
 
     /// Appends a request and its undo commands, which reverse it after a timeout (see undo_command). Returns false if
     /// the batch is too full for them.
@@ -43,14 +47,12 @@ public:
         return true;
     }
 
-    /// Hands the outcome to the waiting threads. Calls after the first are ignored. Only the leader may call finish()
-    /// and is_finished().
+    /// Hands the outcome to the waiting threads. The leader calls this exactly once.
     void finish(outcome result) {
-        if (!is_finished_) promise_.set_value(std::move(result));
-        is_finished_ = true;
+        assert(progress != phase::finished);
+        promise_.set_value(std::move(result));
+        progress = phase::finished;
     }
-
-    [[nodiscard]] bool is_finished() const noexcept { return is_finished_; }
 
     /// Waits for finish(), and returns its argument.
     [[nodiscard]] const outcome& wait() const { return outcome_.get(); }
@@ -58,6 +60,7 @@ public:
     /// Views into the memory of the requesting threads, which stay valid because those threads wait for finish().
     std::vector<command_words> commands;
     command_list undo_commands;
+    phase progress = phase::waiting_for_context;  ///< Only the leader may access this member.
 
 private:
     [[nodiscard]] static std::size_t encoded_size(const command_words& command) noexcept {
@@ -69,7 +72,6 @@ private:
     }
 
     std::size_t bytes_ = 0;
-    bool is_finished_ = false;
     std::promise<outcome> promise_;
     const std::shared_future<outcome> outcome_ = promise_.get_future();
 };
@@ -90,6 +92,8 @@ public:
             const auto& result = batch->wait();
             if (const auto* const replies = std::get_if<std::vector<reply>>(&result)) return {(*replies)[position]};
             if (const auto* const failure = std::get_if<error>(&result)) throw error{*failure};
+            if (std::holds_alternative<request_batch::interrupted>(result))
+                throw error(errc::no_resources, "sending a pipeline", effect::in_doubt);
         }
         // A request whose batch was not sent also ends up here, and waits for a context for the rest of its timeout.
         return run(commands, options.undo, start);
@@ -97,6 +101,7 @@ public:
 
 private:
     using batch_ptr = std::shared_ptr<request_batch>;
+    using phase = request_batch::phase;
 
     struct gathering {
         std::mutex mutex;
@@ -120,37 +125,43 @@ private:
         if (open.batch == batch) open.batch.reset();
     }
 
-    // Sends the batch as its leader, and returns the reply to the leader's own request. Opening a context can take
-    // arbitrarily long, so a leader that has to open one first finishes the batch as `not_sent`. Each thread then sends
-    // its own request.
-    reply lead(const batch_ptr& batch, const undo_command& own_undo, clock::time_point start) {
-        request_batch::outcome result = request_batch::not_sent{};
-        const auto finish = [&] {
-            close(batch);
-            batch->finish(std::move(result));
-        };
-        const auto send = [&](hiredis::owned_context& context) {
-            if (batch->is_finished()) return context.run({batch->commands.front()}, own_undo, {}).front();
-            close(batch);
-            // The other threads get this outcome if the lines below throw std::bad_alloc.
-            result = error{errc::no_resources, "sending a pipeline", effect::in_doubt};
-            auto replies = context.run(batch->commands, [&] { return batch->undo_commands; }, {});
-            auto first = replies.front();
-            result = std::move(replies);
-            return first;
-        };
+    // Wakes the other threads without replies, unless they already have an outcome.
+    void dissolve(const batch_ptr& batch) {
+        if (batch->progress == phase::finished) return;
+        close(batch);
+        if (batch->progress == phase::sent) batch->finish(request_batch::interrupted{});
+        else batch->finish(request_batch::not_sent{});
+    }
 
-        // Wake the other threads only after the context has been given back, which is when the pool notices a failure
-        // and closes its idle contexts. Otherwise, the threads could retry on those stale contexts.
-        const scope_exit finish_at_last{finish};
+    // Sends the batch, or only the leader's request if the batch has been dissolved.
+    std::vector<reply> send(hiredis::owned_context& context, const batch_ptr& batch, const undo_command& own_undo) {
+        if (batch->progress == phase::finished) return context.run({batch->commands.front()}, own_undo, {});
+        close(batch);
+        batch->progress = phase::sent;
+        return context.run(batch->commands, [&] { return batch->undo_commands; }, {});
+    }
+
+    // Sends the batch as its leader, and returns the reply to the leader's own request. Opening a context can take
+    // arbitrarily long, so a leader that has to open one first dissolves the batch, and each thread sends its own
+    // request.
+    //
+    // A batch that was sent finishes only after its context has been given back, which is when the pool notices a
+    // failure and closes its idle contexts. Otherwise, the other threads could retry on those stale contexts.
+    reply lead(const batch_ptr& batch, const undo_command& own_undo, clock::time_point start) {
+        const scope_exit leave_nobody_waiting{[&] { dissolve(batch); }};
         try {
-            return with_context(start, send, /*before_opening=*/finish);
+            const auto work = [&](hiredis::owned_context& context) { return send(context, batch, own_undo); };
+            auto replies = with_context(start, work, /*before_opening=*/[&] { dissolve(batch); });
+            auto own_reply = replies.front();
+            if (batch->progress == phase::sent) batch->finish(std::move(replies));
+            return own_reply;
         } catch (const error& failure) {
-            if (std::holds_alternative<request_batch::not_sent>(result)) throw;
+            if (batch->progress != phase::sent) throw;
             // Once the batch has been sent, every failure is in doubt. Behind a proxy, even a reply that rejects the
             // connection may come from a single shard, while the other shards have run their commands.
-            result = with_effect(failure, effect::in_doubt);
-            throw error{std::get<error>(result)};
+            const auto shared_failure = with_effect(failure, effect::in_doubt);
+            batch->finish(shared_failure);
+            throw error{shared_failure};
         }
     }
 
