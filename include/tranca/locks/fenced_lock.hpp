@@ -36,7 +36,7 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** as with every single lock, two clients that take two locks in opposite order deadlock until a
 /// lease expires, and then both go on. multi_lock fixes this.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: Martin Kleppmann, "How to do distributed locking" (2016).
 class fenced_lock final : public detail::server_primitive {

@@ -35,7 +35,7 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** a waiter that is killed, paused or cut off stalls the other waiters for up to about two seconds.
 /// try_acquire() drops no expired ticket, so it can find the lock busy for up to three.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: the ticket lock of Mellor-Crummey and Scott (1991), with tickets that expire.
 class fifo_lock final : public detail::fifo_primitive {

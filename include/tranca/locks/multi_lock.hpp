@@ -31,7 +31,7 @@ inline namespace TRANCA_ABI {
 ///
 /// **Failure mode:** it needs a moment at which all the names are free, so busy single locks can starve it.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.4, warns of the deadlock.
 class multi_lock final : public detail::server_primitive {

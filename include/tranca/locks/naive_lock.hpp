@@ -21,7 +21,7 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** the key has no TTL, so a holder that crashes or loses its connection keeps the lock forever.
 /// timeout_lock fixes this.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.3, listing 6.8.
 class naive_lock final : public detail::server_primitive {

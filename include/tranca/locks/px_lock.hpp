@@ -33,7 +33,7 @@ inline namespace TRANCA_ABI {
 /// guard::commit() fixes this for data in the same Redis. For other data, fenced_lock has a fencing token, by which
 /// the storage can reject that write.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: the Redis documentation of SET, section "Patterns".
 class px_lock final : public detail::server_primitive {

@@ -13,6 +13,8 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 /// The shared side of a read_write_lock. Its guards have no fencing token, and reject commit() and transaction().
+///
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 class read_lock final : public detail::fifo_primitive {
 public:
     /// Creates a handle to a lock, with the parameters and errors of fifo_lock.
@@ -55,7 +57,7 @@ private:
 ///
 /// **Failure mode:** a reader that acquires either side again may wait for itself, until its own lease expires.
 ///
-/// Threads may share an object of this class.
+/// Both sides have acquire() and the other functions of acquirable. Threads may share an object of this class.
 ///
 /// Source: the fair reader-writer lock of Mellor-Crummey and Scott (1991).
 class read_write_lock {

@@ -40,7 +40,7 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** a master that forgets the key, or whose clock jumps ahead, can give a second client a majority.
 /// **Keep a master that has lost its data down for the longest TTL**, or use `appendfsync always`.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: the Redis documentation, "Distributed Locks with Redis".
 class redlock final : public acquirable {

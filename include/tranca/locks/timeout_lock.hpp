@@ -20,7 +20,7 @@ inline namespace TRANCA_ABI {
 /// **Failure mode:** the two commands are not atomic. A crash between them leaves a key without a TTL until another
 /// client repairs it, and a delayed PEXPIRE can shorten the lease of the next holder. px_lock fixes this.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.2.5, listing 6.11 and its errata.
 class timeout_lock final : public detail::server_primitive {

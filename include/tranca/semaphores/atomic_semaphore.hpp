@@ -31,7 +31,9 @@ inline namespace TRANCA_ABI {
 /// someone else. If that matters, use one fenced_lock per permit.
 ///
 /// The only key expires with its last permit, so there can be a semaphore for each account or customer. Clients may use
-/// different TTLs, and each one enforces its own limit. Threads may share an object of this class.
+/// different TTLs, and each one enforces its own limit.
+///
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 11.2.3, listing 11.8, which still uses the client's clock.
 class atomic_semaphore final : public counting_semaphore {

@@ -26,7 +26,9 @@ inline namespace TRANCA_ABI {
 /// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
 /// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
-/// Each attempt runs EXEC, which cancels any WATCH on a borrowed context. Threads may share an object of this class.
+/// Each attempt runs EXEC, which cancels any WATCH on a borrowed context.
+///
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.1, listing 6.12.
 class clock_semaphore final : public counting_semaphore {

@@ -15,7 +15,7 @@ inline namespace TRANCA_ABI {
 
 /// The base class of the four semaphores, which admit a limited number of holders at a time.
 ///
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 class counting_semaphore : public detail::server_primitive {
 public:
     /// Returns the number of permits that was passed to the constructor.

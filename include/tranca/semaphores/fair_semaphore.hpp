@@ -28,7 +28,9 @@ inline namespace TRANCA_ABI {
 /// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
 /// The keys are NAME, NAME:owner and NAME:counter, of which the last is never deleted. Each attempt runs EXEC, which
-/// cancels any WATCH on a borrowed context. Threads may share an object of this class.
+/// cancels any WATCH on a borrowed context.
+///
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.2, listing 6.14.
 class fair_semaphore final : public counting_semaphore {

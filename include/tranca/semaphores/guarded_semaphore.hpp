@@ -36,7 +36,7 @@ inline namespace TRANCA_ABI {
 /// key**, so an attempt deletes the members of any other sorted set with that name.
 ///
 /// The keys are those of fair_semaphore and lock:NAME. An attempt may cancel any WATCH on a borrowed context.
-/// Threads may share an object of this class.
+/// acquire() and its variants come from acquirable. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.4, listing 6.17.
 class guarded_semaphore final : public counting_semaphore {
