@@ -153,7 +153,7 @@ TEST_P(HostProcess, RunsOnTheSmallStackOfAFiber) {
 }
 
 TEST_P(HostProcess, LendsItsConnectionToAPluginWithItsOwnCopyOfTheLibrary) {
-    void* const plugin = ::dlopen(TRANCA_TEST_PLUGIN, RTLD_NOW);  // Never unloaded; see docs/installation.md.
+    void* const plugin = ::dlopen(TRANCA_TEST_PLUGIN, RTLD_NOW);  // Never unloaded; see docs/limits.md.
     ASSERT_NE(plugin, nullptr) << ::dlerror();
     using function = void(connection&, guard&);
     auto* const try_to_acquire = reinterpret_cast<function*>(::dlsym(plugin, "try_to_acquire"));
