@@ -1,5 +1,5 @@
-# Runs the merge gate (.ci/run) and the two commands of the README on Linux, and builds on macOS.
-# nightly.yml runs the extended suite.
+# Runs the merge gate (.ci/run), the examples in the guides and the two commands of the README on Linux, and builds on
+# macOS. nightly.yml runs the extended suite.
 name: CI
 
 on:
@@ -51,6 +51,26 @@ jobs:
         with:
           name: logs-${{ matrix.stage }}
           path: build/ci/*.log
+
+  docs:
+    needs: format
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --init
+    steps:
+      - name: Install git for the checkout
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v7
+      - name: Run the examples in the guides, and build the site
+        run: tests/run-extended docs
+      - name: Keep the logs
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: logs-docs
+          path: build/extended/*.log
 
   commands:
     needs: format

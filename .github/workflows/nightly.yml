@@ -11,6 +11,29 @@ permissions:
 
 jobs:
   extended:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage:
+          - package
+          - redis-plus-plus
+          - docs
+          - interleave
+          - faults
+          - bench
+          - redis-6
+          - redis-8
+          - valkey-9
+          - maintenance-valkey-9
+          - libcxx
+          - windows
+          - zig
+          - arm64
+          - includes
+          - models
+          - fuzz
+          - mutants-apply
+          - mutants
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
@@ -32,12 +55,12 @@ jobs:
           cd build/redis-plus-plus
           cmake -B build -G Ninja -D REDIS_PLUS_PLUS_BUILD_TEST=OFF -D REDIS_PLUS_PLUS_BUILD_SHARED=OFF
           cmake --build build --target install
-      - run: tests/run-extended
+      - run: tests/run-extended ${{ matrix.stage }}
       - name: Keep the logs and the inputs that reproduce a failure
         if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: logs
+          name: logs-${{ matrix.stage }}
           path: |
             build/extended/*.log
             build/conda/*.log
