@@ -105,7 +105,7 @@ TRANCA_INLINE void lock_wait::announce_attempt() noexcept {
     queue_policy::begin_attempt(*self_, clock::now());
 }
 
-TRANCA_INLINE bool lock_wait::may_take_ticket() const noexcept { return self_->has_ticket; }
+TRANCA_INLINE bool lock_wait::may_take_ticket() const noexcept { return self_->may_take_ticket; }
 
 TRANCA_INLINE const poll_schedule& lock_wait::polling() const noexcept { return self_->terms.polling; }
 

@@ -47,8 +47,8 @@ public:
         clock::time_point next_poll;
         /// When the thread first had its turn as the front. No other thread writes this member.
         std::optional<clock::time_point> front_since;
-        /// Whether the thread has been admitted to the queue on the server. No other thread writes this member.
-        bool has_ticket = false;
+        /// Whether the thread may join the queue on the server. No other thread writes this member.
+        bool may_take_ticket = false;
         /// When the current attempt began. Empty between attempts, and before the thread has joined a queue.
         std::optional<clock::time_point> attempt_start;
         bool has_held_back = false;
@@ -186,12 +186,12 @@ private:
     // front therefore makes an attempt at once to take its ticket, and ignores hold_back_once(). Once a thread has a
     // ticket, it no longer waits for its turn in the local queue.
     [[nodiscard]] decision attempt_with_ticket_or_postpone(waiter& self, clock::time_point now) noexcept {
-        if (self.has_ticket) return attempt_or_poll(self, now);
+        if (self.may_take_ticket) return attempt_or_poll(self, now);
 
         const auto turn = start_of_turn(self, now);
         if (now < turn) return postponed{turn};
         self.front_since = now;
-        self.has_ticket = true;
+        self.may_take_ticket = true;
         begin_attempt(self, now);
         return attempt_begun{};
     }
