@@ -63,6 +63,7 @@ public:
     /// Calls `function` on another thread, and returns its result or throws its exception. Use this for commit(),
     /// extend(), release() and your own commands, but never to wait for a lock.
     /// The function has to be a variable, because g++ 11 and 12 destroy a temporary lambda twice in a co_await.
+    /// It is copied, so capture anything move-only by reference.
     template <class Function>
     auto call(Function& function) {
         return run_on(calls_, function);

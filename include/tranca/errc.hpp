@@ -50,7 +50,7 @@ enum class errc {
     no_replicas = 18,      ///< NOREPLICAS: the server has fewer replicas than `min-replicas-to-write`.
     misconf = 19,          ///< MISCONF: the server cannot write to its disk.
     moved = 20,            ///< A stray MOVED. A real redirect is followed, or else reported as `server`.
-    ask = 21,              ///< A stray ASK. See "Cluster redirects" in docs/errors.md.
+    ask = 21,              ///< A stray ASK. See "Error replies" in docs/limits.md.
     no_script = 22,        ///< NOSCRIPT: the application's EVALSHA names a script that is not cached.
     unblocked = 23,        ///< UNBLOCKED: the server changed its role while a command was waiting.
     max_clients = 24,      ///< The server has reached its connection limit.
