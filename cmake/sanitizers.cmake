@@ -19,6 +19,8 @@ function(tranca_sanitize target)
     if(TRANCA_SANITIZE STREQUAL "address")
       # The vptr check opens a pipe when it first sees a type, so it fails in tests that exhaust the file descriptors.
       list(APPEND flags -fno-sanitize=vptr)
+      # clang 14 cannot compile a coroutine, as in the gateway example, with the check of function types.
+      list(APPEND flags $<$<AND:$<CXX_COMPILER_ID:Clang>,$<BOOL:$<TARGET_PROPERTY:TRANCA_HAS_COROUTINES>>>:-fno-sanitize=function>)
     endif()
     target_compile_options(${target} PUBLIC "$<BUILD_INTERFACE:${flags}>")
     target_link_options(${target} PUBLIC "$<BUILD_INTERFACE:-fsanitize=${tranca_sanitizers}>")
