@@ -12,12 +12,14 @@
 // Some tests start threads in forked children, which ThreadSanitizer treats as fatal by default.
 extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  // NOLINT: a sanitizer hook
 
-// ThreadSanitizer cannot see the atomic operations of uninstrumented libraries, which causes two false reports:
+// ThreadSanitizer cannot see the atomic operations of uninstrumented libraries, which causes three false reports:
 // - OpenSSL caches a CA's key identifier and publishes it with a flag. Another handshake then compares the identifier.
 // - libstdc++ counts the references to an exception. The last exception_ptr destroys one that another thread has read.
+// - It also counts those to the message of an exception, its only old-ABI string, which an assignment may free.
 extern "C" const char* __tsan_default_suppressions() {  // NOLINT: a sanitizer hook
     return "race:^ASN1_STRING_cmp$\n"
-           "race:^std::__exception_ptr::exception_ptr::_M_release\n";
+           "race:^std::__exception_ptr::exception_ptr::_M_release\n"
+           "race:^std::string::assign\n";
 }
 
 // Narrows the filter to the tests that one source file defines.
