@@ -102,6 +102,16 @@ private:
         return {guard{}, is_split, elapsed};
     }
 
+    outcome run_round(int round) const {
+        try {
+            return detail::with_one_retry([this] { return run_algorithm(); });
+        } catch (const error& failure) {
+            if (round == 1) throw;
+            // An earlier round may have left its key on some masters.
+            throw detail::with_effect(failure, effect::in_doubt);
+        }
+    }
+
     // After a split vote, nobody may hold the lock. A wait retries anyway, but has to back off, because rivals that
     // retry soon keep passing the masters around in groups too small to win. A caller without time to wait gets a few
     // more rounds with shorter pauses, but only while its rivals withdraw too.
@@ -121,14 +131,6 @@ private:
             if (round == max_rounds || !store().is_free()) return {};
             std::this_thread::sleep_for(backoff / 4);
         }
-    }
-
-    outcome run_round(int round) const try {
-        return detail::with_one_retry([this] { return run_algorithm(); });
-    } catch (const error& failure) {
-        if (round == 1) throw;
-        // An earlier round may have left its key on some masters.
-        throw detail::with_effect(failure, effect::in_doubt);
     }
 
     [[nodiscard]] detail::quorum_request claim_request(const std::string& owner) const {
