@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <tranca/detail/protocol/command_arguments.hpp>
 #include <tranca/detail/protocol/failed_command.hpp>
 #include <tranca/detail/session/batching_pool.hpp>
 #include <tranca/detail/session/cluster_session.hpp>
@@ -41,18 +42,10 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ")");
 }
 
-[[nodiscard]] inline bool is_blocking(const command_words& command) {
-    const auto is_block_option = [](std::string_view word) { return is_one_of(word, {"BLOCK"}); };
-    if (is_one_of(command.front(), {"XREAD", "XREADGROUP"}))
-        return std::any_of(command.begin(), command.end(), is_block_option);
-    return is_one_of(command.front(), {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX",
-                                       "BZMPOP", "WAIT", "WAITAOF"});
-}
-
 /// Adds the remedy to the error of a blocking command that was sent and has timed out.
 [[nodiscard]] inline error with_blocking_hint(const std::vector<command_words>& commands, const error& cause) {
     const bool is_unanswered = cause.reason() == errc::timeout && cause.in_doubt();
-    if (!is_unanswered || std::none_of(commands.begin(), commands.end(), is_blocking)) return cause;
+    if (!is_unanswered || std::none_of(commands.begin(), commands.end(), may_block)) return cause;
     return with_text(cause,
                      cause.text() + "; a command must block for less than command_timeout, or its result can be lost");
 }
