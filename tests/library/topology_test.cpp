@@ -268,11 +268,19 @@ TEST_F(FakeSentinels, MayDenyTheOptionalCommands) {
     EXPECT_EQ(reached(), "new");
 }
 
-TEST_F(FakeSentinels, DelayOnlyOneCheckIfTheyHang) {
+TEST_F(FakeSentinels, DelayOnlyThreeChecksIfTheyAllHang) {
     EXPECT_EQ(reached(), "old");
     all_reply(always(""));
-    EXPECT_TRUE(takes_between(1'500ms, 2'500ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
+    for (int check = 0; check < 3; ++check)
+        EXPECT_TRUE(takes_between(1'500ms, 2'500ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
     EXPECT_TRUE(takes_between(0ms, 700ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
+}
+
+TEST_F(FakeSentinels, DelayOnlyOneCheckIfAMinorityHangs) {
+    EXPECT_EQ(reached(), "old");
+    first.reply_with(always(""));
+    EXPECT_TRUE(throughout(15s, [&] { return reached_after_check() == "old"; }));
+    EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 2U);
 }
 
 TEST_F(FakeSentinels, LeaveNoCommandInDoubt) {
@@ -410,6 +418,89 @@ TEST_F(FakeSentinels, AppearInTheErrorOfAFormerMasterIfTheyRejectTheLogin) {
     all_reply(naming(old_master, 1));
     std::this_thread::sleep_for(10s);
     EXPECT_THAT(error_of([&] { return reached(); }).what(), Not(HasSubstr("WRONGPASS")));
+}
+
+// Sentinels that time out around a failover. Both masters are proxies for one server, as if replication had no lag.
+class LateSentinels : public FakeSentinels {
+protected:
+    LateSentinels() { all_reply(naming(master, 1)); }
+
+    /// Answers as `otherwise` does, except for the checks that `is_late` selects by their number, which starts at 0.
+    [[nodiscard]] static responder late_if(const std::function<bool(int)>& is_late, const responder& otherwise) {
+        return [=, check = 0](const seen_command& command) mutable {
+            if (command.text() != "SENTINEL GET-MASTER-ADDR-BY-NAME name") return otherwise(command);
+            const int number = check++;
+            return is_late(number) ? fake_reply{} : otherwise(command);
+        };
+    }
+
+    [[nodiscard]] renewing_guard hold(milliseconds ttl) const {
+        return renewing_guard{px_lock{redis, "thing", {ttl}}.acquire()};
+    }
+
+    redis_server& server{empty_server()};
+    tcp_proxy master{server.tcp()}, successor{server.tcp()};
+    const std::string one_address = "redis-sentinel://" + first.where().text() + "/name";
+};
+
+TEST_F(LateSentinels, CostNoLeaseIfOneDiesWithTheMaster) {
+    // The address leads to the dead sentinel this many times in a row.
+    for (const auto& each : {std::pair{10s, 2}, {30s, 6}}) {
+        const auto ttl = each.first;
+        const int timeouts = each.second;
+        master.pass();
+        first.reply_with(naming(master, 1));
+        redis = connection{one_address};
+        auto held = hold(ttl);
+
+        const auto earlier_connections = first.connections_seen();
+        master.black_hole(direction::to_server);
+        first.reply_with(late_if([=](int check) { return check < timeouts; }, naming(successor, 2)));
+        std::this_thread::sleep_for(ttl);
+        ASSERT_TRUE(held) << "with a TTL of " << ttl.count() << " s";
+        EXPECT_EQ(static_cast<int>(first.connections_seen() - earlier_connections), timeouts);
+        EXPECT_EQ(held.release(), release_result::released);
+    }
+}
+
+TEST_F(LateSentinels, LeadAwayFromAWritableMasterRightAfterAStall) {
+    for (const auto* options : {"", "?connect_timeout=20s"}) {  // The savings must grow with the timeout.
+        first.reply_with(naming(old_master, 1));
+        redis = connection{one_address + options};
+        EXPECT_EQ(reached(), "old");
+        first.reply_with(always(""));
+        EXPECT_TRUE(throughout(1s, [&] { return reached() == "old"; }));
+        first.reply_with(naming(new_master, 2));
+        EXPECT_EQ(reached_after_check(), "new") << options;
+    }
+}
+
+TEST_F(LateSentinels, AreFollowedSoonAfterAllHaveBeenSilent) {
+    const auto held = hold(10s);
+    const auto is_served = [&] { return !thrown_by([&] { return redis.command({"GET", "key"}); }); };
+    all_reply(always(""));
+    EXPECT_TRUE(throughout(2s, is_served));
+
+    master.refuse_connections();
+    master.reset_connections();
+    all_reply(naming(successor, 2));
+    EXPECT_TRUE(eventually(1'500ms, is_served));
+    std::this_thread::sleep_for(10s);
+    EXPECT_TRUE(held);
+}
+
+TEST_F(LateSentinels, CostLittleTimeAndNoLeaseIfTheyFlap) {
+    const auto held = hold(4s);
+    all_reply(late_if([](int check) { return check % 2 == 0; }, naming(master, 1)));
+    milliseconds stalled{0};
+    for (const deadline end{30s}; !end.expired(); std::this_thread::sleep_for(100ms)) {
+        const stopwatch call;
+        redis.command({"GET", "key"});
+        if (call.elapsed() > 250ms) stalled += call.elapsed_ms();
+    }
+    EXPECT_GT(stalled, 1s);
+    EXPECT_LT(stalled, 10s);  // The savings pay for 3 s, and each sentinel adds a twentieth of the time.
+    EXPECT_TRUE(held);
 }
 
 // The master behind the proxy fails, and the sentinels name another address of the same server. A commit that was sent
@@ -773,6 +864,24 @@ TEST_F(FakeCluster, LimitsItsChecksWhileAShardIsDead) {
         EXPECT_TRUE(fails_with(errc::connect_failed, dead.text(), [&] { return patient.command({"GET", "key"}); }));
         std::this_thread::sleep_for(200ms);
     }
+    EXPECT_EQ(seed.commands(matching_regex("SLOTS")), 2U);
+}
+
+TEST_F(FakeCluster, FollowsAFailoverSoonAfterAllNodesHaveTimedOut) {
+    announce(seed, slots_at(owner.where().port, other.where().port));
+    EXPECT_EQ(reached(), "owner");
+    for (auto* each : {&seed, &owner, &other})
+        each->reply_with(always(""));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return reached(); }));
+    announce(other, slots_at(other.where().port));
+    EXPECT_EQ(reached(), "member");
+}
+
+TEST_F(FakeCluster, DelaysOnlyOneCheckIfItsSeedHangs) {
+    announce(owner, slots_at(owner.where().port));
+    EXPECT_EQ(reached(), "member");
+    seed.reply_with(always(""));
+    EXPECT_TRUE(throughout(5s, [&] { return reached() == "member"; }));
     EXPECT_EQ(seed.commands(matching_regex("SLOTS")), 2U);
 }
 

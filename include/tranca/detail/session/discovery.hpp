@@ -16,10 +16,35 @@
 #include <vector>
 
 #include <tranca/detail/session/batching_pool.hpp>
+#include <tranca/detail/util/durations.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
+
+/// A token bucket that limits how much time checks lose on one node. This class performs no I/O and reads no clock.
+///
+/// The bucket starts full, and saves up time as it passes. A failed call costs twenty times its duration, and for
+/// whatever the savings do not cover, the node has to *rest*. A success adds nothing, so a flapping node rests too.
+class token_bucket {
+public:
+    static constexpr int cost_factor = 20;
+
+    /// Charges a failure that has ended at `now`. At most `capacity` has been saved up.
+    void charge(clock::duration time_lost, milliseconds capacity, clock::time_point now) noexcept {
+        // Debts do not add up, because a caller without a route queries even a node that rests.
+        empty_at_ = std::clamp(empty_at_, deadline_after(-capacity, now), now);
+        empty_at_ += cost_factor * time_lost;
+        rests_until_ = (std::max)(empty_at_, now);
+    }
+
+    /// Returns the end of the last rest, or the time of the last failure if that has caused none.
+    [[nodiscard]] clock::time_point rests_until() const noexcept { return rests_until_; }
+
+private:
+    clock::time_point empty_at_ = (clock::time_point::min)();  // The savings are the time since then.
+    clock::time_point rests_until_ = (clock::time_point::min)();
+};
 
 /// A sentinel, a master or a member of a Cluster. Its pools connect on demand.
 struct node {
@@ -30,11 +55,16 @@ struct node {
         return address.host == other.host && address.port == other.port;
     }
 
+    [[nodiscard]] static milliseconds check_timeout(const connection_options& options) noexcept {
+        return (std::max)(options.connect_timeout / 4, milliseconds{1});
+    }
+
     const server_address address;
     batching_pool requests;
     /// The pool for checks. Its timeouts are short, because requests wait for a check and another node may answer it.
     owned_pool discovery;
-    clock::time_point rests_until = (clock::time_point::min)();
+    token_bucket budget;
+    clock::time_point next_probe = (clock::time_point::min)();  ///< For sentinel_session::may_still_be_master().
 
     // For discovering_session::look_for_successor(), on the clock of os::time_with_suspensions().
     std::chrono::nanoseconds outage_start{0};
@@ -49,7 +79,7 @@ private:
     }
 
     [[nodiscard]] static connection_options for_discovery(connection_options options) {
-        options.connect_timeout = (std::max)(options.connect_timeout / 4, milliseconds{1});
+        options.connect_timeout = check_timeout(options);
         options.command_timeout = options.connect_timeout;
         options.database = 0;
         return options;
@@ -60,27 +90,31 @@ using node_ptr = std::shared_ptr<node>;
 /// Calls `ask` for one node after another until it returns true. If no node has answered, throws an error that lists
 /// all their failures.
 ///
-/// A node that fails is tried last in later calls. It also *rests* for twenty times as long as the failed call took: a
-/// caller that has a route to fall back on skips the node, so that a hung node does not delay every check. A permanent
-/// error, such as a wrong password, causes no rest, because that error has to reach the application.
+/// A node that fails is tried last in later calls. While it rests, a caller that has a route to fall back on skips it,
+/// so that a hung node does not delay every check. A permanent error, such as a wrong password, causes no rest, because
+/// that error has to reach the application.
+///
+/// A resting node cannot report a failover, and timeouts tend to come together with one. The nodes may therefore save
+/// up `max_savings` in all, in equal shares.
 template <class Ask>
-void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, const Ask& ask) {
+void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, milliseconds max_savings, const Ask& ask) {
     constexpr int max_failures = 4;
-    const auto by_rest = [](const node_ptr& a, const node_ptr& b) { return a->rests_until < b->rests_until; };
+    const auto by_rest = [](const auto& a, const auto& b) { return a->budget.rests_until() < b->budget.rests_until(); };
     std::stable_sort(nodes.begin(), nodes.end(), by_rest);
     error all_failures{errc::connect_failed, "no server has answered"};
     int answers = 0;
     int failures = 0;
     for (const auto& each : nodes) {
         const auto start = clock::now();
-        if (has_route && (start < each->rests_until || failures == max_failures)) break;
+        if (has_route && (start < each->budget.rests_until() || failures == max_failures)) break;
         try {
             const bool is_enough = ask(*each);
             if (is_enough) return;
             ++answers;
         } catch (const error& failure) {
-            each->rests_until = clock::now();
-            if (failure.temporary()) each->rests_until += 20 * (clock::now() - start);
+            const auto now = clock::now();
+            const auto time_lost = failure.temporary() ? now - start : clock::duration::zero();
+            each->budget.charge(time_lost, max_savings / static_cast<int>(nodes.size()), now);
             all_failures = failures == 0 ? failure : with_text(failure, all_failures.what() + (", " + failure.text()));
             ++failures;
         }
@@ -147,6 +181,11 @@ protected:
     }
 
     [[nodiscard]] const connection_options& settings() const noexcept { return settings_; }
+
+    /// Returns the savings that pay for six timeouts of a check.
+    [[nodiscard]] milliseconds max_savings() const noexcept {
+        return 6 * token_bucket::cost_factor * node::check_timeout(settings_);
+    }
 
     /// Returns the cached route without checking it, or null if no route is known.
     [[nodiscard]] route_ptr last_route() {

@@ -150,11 +150,11 @@ private:
     // it is then skipped for a while.
     [[nodiscard]] static bool may_still_be_master(node& server) {
         const auto start = clock::now();
-        if (start < server.rests_until) return true;
+        if (start < server.next_probe) return true;
         try {
             return !is_replica(server);
         } catch (const error& failure) {
-            if (failure.reason() == errc::timeout) server.rests_until = start + 4 * (clock::now() - start);
+            if (failure.reason() == errc::timeout) server.next_probe = start + 4 * (clock::now() - start);
             return failure.reason() != errc::connect_failed;
         }
     }
@@ -164,7 +164,7 @@ private:
     sentinel_answer ask_majority(bool has_master) {
         std::vector<sentinel_answer> answers;
         const auto is_majority = [&] { return answers.size() > sentinels_.size() / 2; };
-        ask_in_turn(sentinels_, has_master, [&](node& sentinel) {
+        ask_in_turn(sentinels_, has_master, max_savings(), [&](node& sentinel) {
             auto answer = ask(sentinel, /*with_peers=*/false);
             // The second request may reach another sentinel behind the address, so it replaces the whole answer.
             if (sentinels_.size() == 1 && epochs_.has_lower_epoch(answer)) answer = ask(sentinel, /*with_peers=*/true);
