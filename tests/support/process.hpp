@@ -77,6 +77,7 @@ public:
 
     [[nodiscard]] pid_t pid() const { return pid_; }
     [[nodiscard]] bool running();  // A frozen process counts as running.
+    [[nodiscard]] bool frozen() const { return frozen_; }
 
     void freeze();  // Sends SIGSTOP and waits until the process has stopped.
     void resume();  // Sends SIGCONT.

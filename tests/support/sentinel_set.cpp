@@ -171,10 +171,17 @@ std::uint16_t sentinel_set::master_reported_by(std::size_t index) {
     }
 }
 
+std::vector<std::size_t> sentinel_set::live_sentinels() {
+    std::vector<std::size_t> indexes;
+    for (std::size_t i = 0; i < size; ++i)
+        if (sentinel_process(i).running() && !sentinel_process(i).frozen()) indexes.push_back(i);
+    return indexes;
+}
+
 std::uint16_t sentinel_set::master_port() {
     std::map<std::uint16_t, int> votes;
-    for (std::size_t i = 0; i < size; ++i)
-        if (sentinels_[i].running.running()) ++votes[master_reported_by(i)];
+    for (const auto i : live_sentinels())
+        ++votes[master_reported_by(i)];
     votes.erase(0);
     std::uint16_t winner = 0;
     for (const auto& [port, count] : votes)
@@ -210,11 +217,11 @@ redis_server& sentinel_set::wait_for_another_master(std::uint16_t old) {
     return master();
 }
 
-// Returns true if all sentinels name the same master, and none considers it down or is still running a failover.
+// Returns true if all live sentinels name the same master, and none considers it down or is still running a failover.
 bool sentinel_set::is_settled() {
     try {
         const auto port = master_port();
-        for (std::size_t i = 0; i < size; ++i) {
+        for (const auto i : live_sentinels()) {
             if (master_reported_by(i) != port) return false;
             const auto fields = sentinel_command(i, {"SENTINEL", "MASTER", std::string{name}}).items;
             for (std::size_t field = 0; field + 1 < fields.size(); field += 2)
@@ -273,7 +280,7 @@ void sentinel_set::wait_in_sync() {
 }
 
 void sentinel_set::set_down_after(milliseconds silence) {
-    for (std::size_t i = 0; i < size; ++i)
+    for (const auto i : live_sentinels())
         sentinel_command(
             i, {"SENTINEL", "SET", std::string{name}, "down-after-milliseconds", std::to_string(silence.count())});
 }

@@ -67,14 +67,14 @@ public:
 
     // Makes the sentinels consider a server down after 300 ms without a reply.
     void enable_failure_detection();
-    // Returns once all sentinels have finished replacing `old`. Failure detection is enabled meanwhile, unless
+    // Returns once all live sentinels have finished replacing `old`. Failure detection is enabled meanwhile, unless
     // fail_over() was called, and is disabled afterwards.
     redis_server& wait_for_another_master(std::uint16_t old);
     // Waits until both replicas are in sync with the master and every sentinel sees them.
     void wait_until_healthy();
     // Waits until the replicas have received every write made before the call.
     void wait_in_sync();
-    // Sets down-after-milliseconds on all sentinels.
+    // Sets down-after-milliseconds on all live sentinels.
     void set_down_after(milliseconds silence);
     // Starts a manual failover while the master is still running.
     void fail_over();
@@ -103,6 +103,7 @@ private:
     [[nodiscard]] std::filesystem::path config_file(std::size_t index) const;
     void start_sentinel(std::size_t index);
     [[nodiscard]] std::string settings_of(std::size_t index) const;
+    [[nodiscard]] std::vector<std::size_t> live_sentinels();  // Those that are neither stopped nor frozen.
     [[nodiscard]] bool is_healthy();
     [[nodiscard]] bool is_settled();
     [[nodiscard]] bool sees_replicas(std::size_t index);

@@ -71,6 +71,10 @@ void test_environment::start_sentinels() {
     if (settings_.like_production)
         options = {.server_password = server_password, .sentinel_password = sentinel_password, .like_production = true};
     auto url = sentinels_.emplace(options).url();
+    if (settings_.has_service) {
+        service_.emplace(testing::address::tcp(sentinels_->sentinel_port(testing::sentinel_set::size - 1)));
+        url = "redis-sentinel://" + service_->where().text() + '/' + std::string{testing::sentinel_set::name};
+    }
     if (settings_.like_production) url += "?sentinel_password=" + options.sentinel_password;
     settings_.load.urls = {url};
     for (auto* const each : all_servers())

@@ -38,6 +38,7 @@ struct environment_settings {
     std::size_t clients{6};
     bool on_disk{false};          // appendonly, fsync always
     bool like_production{false};  // passwords, and for Sentinel or Cluster, configuration files and no proxies
+    bool has_service{false};      // the clients know one address for all sentinels, which at first leads to the last
     milliseconds latency{0};      // of each request to a separate server
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
@@ -76,6 +77,7 @@ public:
     [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
     [[nodiscard]] bool has_sentinels() const { return sentinels_.has_value(); }
     [[nodiscard]] testing::sentinel_set& sentinels() { return *sentinels_; }
+    [[nodiscard]] testing::tcp_proxy& service() { return service_.value(); }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
     [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
@@ -103,6 +105,7 @@ private:
     std::vector<std::unique_ptr<testing::tcp_proxy>> proxies_;
     std::optional<testing::replica_pair> pair_;
     std::optional<testing::sentinel_set> sentinels_;
+    std::optional<testing::tcp_proxy> service_;
     std::optional<testing::cluster_set> cluster_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;

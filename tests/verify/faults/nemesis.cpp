@@ -62,6 +62,17 @@ void fail_over_manually(test_environment& env) {
     env.record_failover(since);
 }
 
+// A machine goes silent, with the master and the sentinel that the clients use. Their Service leads there for another
+// second. A survivor is then told to fail over, because an election among two can take any number of rounds.
+void freeze_sentinel_machine(test_environment& env) {
+    auto& set = env.sentinels();
+    set.master().freeze();
+    set.sentinel_process(testing::sentinel_set::size - 1).freeze();
+    sleep_for(1s);
+    env.service().redirect(testing::address::tcp(set.sentinel_port(0)));
+    fail_over_manually(env);
+}
+
 // The replica is told to take over, because a short node timeout would let a busy machine cause further failovers.
 void kill_cluster_master(test_environment& env) {
     auto& cluster = env.cluster();
@@ -134,6 +145,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"kill_sentinel_master", kill_sentinel_master},
     {"kill_cluster_master", kill_cluster_master},
     {"fail_over_manually", fail_over_manually},
+    {"freeze_sentinel_machine", freeze_sentinel_machine},
     // Connections.
     {"cut_links", [](test_environment& env) { env.proxy().reset_connections(); }},
     {"delay_links",

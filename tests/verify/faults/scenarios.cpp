@@ -3,6 +3,7 @@
 #include <thread>
 #include <utility>
 
+#include "support/deadline.hpp"
 #include "verify/faults/controls.hpp"
 #include "verify/faults/maintenance.hpp"
 
@@ -201,7 +202,25 @@ scenario make_failover(const std::string& title, deployment where, const std::st
     return result;
 }
 
+// The locks have long been replicated, so none may be lost. The TTL and the timeouts are the library's defaults.
+scenario make_machine_failure() {
+    static constexpr auto ttl = 10'000ms;
+    scenario result{.name = "renewed_sentinel_machine", .by = {.lateness = ttl, .idle = ttl, .gap = ttl}};
+    result.environment = {.kind = deployment::sentinel, .clients = 4, .has_service = true};
+    result.environment.load = {
+        .kind = "renewed", .threads = 4, .locks = 4, .ttl = ttl, .pace = pace::steady, .command_timeout = 2s};
+    result.script = [](test_environment& env) {
+        auto master = env.server().raw();
+        testing::wait_or_throw(30s, "a lock found no holder", [&] { return master.keys().size() == env.load().locks; });
+        env.sentinels().wait_in_sync();
+        env.inject("freeze_sentinel_machine");
+        std::this_thread::sleep_for(ttl);
+    };
+    return result;
+}
+
 void add_failovers(std::vector<scenario>& table) {
+    table.push_back(make_machine_failure());
     table.push_back(make_failover("sentinel_killed", deployment::sentinel, "kill_sentinel_master"));
     table.push_back(make_failover("cluster_killed", deployment::cluster, "kill_cluster_master"));
     // Two masters that are writable at once issue the same fencing token if they grant in the same millisecond.
