@@ -129,6 +129,10 @@ int main() {
         std::vector<tranca::connection_options> servers;
         for (std::istringstream ports{read_line()}; ports >> server.port;)
             servers.push_back(server);
+        // The login and the database belong to the single server, whereas the masters of a quorum are temporary.
+        if (servers.size() > 1)
+            for (auto& master : servers)
+                master = {.host = master.host, .port = master.port};
         const auto request = read_line();
         remote_stopwatch timer;
         const outcome result = run_workload(parse_request(request, servers), {"", make_client}, timer);
