@@ -19,6 +19,7 @@
 
 #include <tranca/version.hpp>
 
+#include "support/raw_connection.hpp"
 #include "support/relay.hpp"
 #include "support/servers.hpp"
 #include "support/suite.hpp"
@@ -34,16 +35,20 @@ void raise_descriptor_limit() {
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+void announce_server() {
+    if (std::getenv("REDIS_URL") != nullptr)
+        fmt::print(stderr, "bench: REDIS_URL is ignored; only TRANCA_BENCH_REDIS_URL selects a server to saturate\n");
+    const auto& where = servers_of(deployment::single).front();
+    fmt::print(stderr, "bench: using {} server at {}\n", process_of(where) ? "a temporary" : "the", address_of(where));
+}
+
 void describe_server() {
     const auto& where = servers_of(deployment::single).front();
     const auto info = connection{where}.command({"INFO", "server"});
-    const auto version = info_field(info.text(), "redis_version");
     const auto valkey = info_field(info.text(), "valkey_version");
-    benchmark::AddCustomContext("server",
-                                fmt::format("{} over {}", valkey.empty() ? "Redis " + version : "Valkey " + valkey,
-                                            !where.unix_socket.empty()  ? "a Unix socket"
-                                            : where.host == "127.0.0.1" ? "loopback TCP"
-                                                                        : "TCP"));
+    const auto product = valkey.empty() ? "Redis " + info_field(info.text(), "redis_version") : "Valkey " + valkey;
+    benchmark::AddCustomContext("server", process_of(where) ? fmt::format("a temporary {} over loopback TCP", product)
+                                                            : fmt::format("{} at {}", product, address_of(where)));
 }
 
 int report_current_exception() {
@@ -152,6 +157,7 @@ int main(int argc, char** argv) try {
     std::signal(SIGPIPE, SIG_IGN);
     stop_on_signals();
     raise_descriptor_limit();
+    announce_server();
     describe_server();
     benchmark::AddCustomContext(
         "tranca_version", fmt::format("{}.{}.{}", TRANCA_VERSION_MAJOR, TRANCA_VERSION_MINOR, TRANCA_VERSION_PATCH));

@@ -9,8 +9,14 @@
 
 namespace tranca::bench {
 
+std::string address_of(const connection_options& server) {
+    if (!server.unix_socket.empty()) return server.unix_socket;
+    const bool is_ipv6 = server.host.find(':') != std::string::npos;
+    return fmt::format("{}:{}", is_ipv6 ? fmt::format("[{}]", server.host) : server.host, server.port);
+}
+
 raw_connection::raw_connection(const connection_options& where)
-    : address_(where.unix_socket.empty() ? fmt::format("{}:{}", where.host, where.port) : where.unix_socket),
+    : address_(address_of(where)),
       context_(where.unix_socket.empty() ? redisConnect(where.host.c_str(), where.port)
                                          : redisConnectUnix(where.unix_socket.c_str()),
                redisFree) {

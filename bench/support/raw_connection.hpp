@@ -21,6 +21,9 @@
 
 namespace tranca::bench {
 
+/// Returns host:port or the path of the Unix socket, which is safe to print because it omits the login.
+[[nodiscard]] std::string address_of(const connection_options& server);
+
 class raw_connection {
 public:
     using command = std::vector<std::string_view>;

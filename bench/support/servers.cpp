@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "support/peer.hpp"
 #include "support/raw_connection.hpp"
 #include "support/relay.hpp"
 #include "support/server_process.hpp"
@@ -44,13 +45,28 @@ std::vector<connection_options> start_servers(std::size_t count, bool in_cluster
     return servers;
 }
 
+// The baselines, the relay and the peers connect without tranca, and would ignore what they do not support. They would
+// then send the password unencrypted, or to the default address instead of the server in the URL.
+void reject_unsupported(const connection_options& server) {
+    if (server.tls) throw std::runtime_error("the baselines do not support TLS");
+    if (!server.sentinels.empty() || !server.cluster.empty())
+        throw std::runtime_error("the baselines need a single server, not Sentinel or a Cluster");
+    if (!server.unix_socket.empty() && !peers().empty())
+        throw std::runtime_error("the peers do not support Unix sockets");
+    for (const auto& field : {server.host, server.unix_socket, server.user, server.password})
+        if (field.find_first_of("\r\n") != std::string::npos)
+            throw std::runtime_error("a line break cannot be passed to the relay or the peers");
+}
+
 std::vector<connection_options> single_server() {
-    const char* url = std::getenv("REDIS_URL");
+    const char* url = std::getenv("TRANCA_BENCH_REDIS_URL");
     if (url == nullptr || *url == '\0') return start_servers(1, false);
     try {
-        return {with_long_timeouts(connection_options::parse(url))};
-    } catch (const error& failure) {
-        throw std::runtime_error(fmt::format("REDIS_URL must name one server without TLS: {}", failure.what()));
+        const auto server = connection_options::parse(url);
+        reject_unsupported(server);
+        return {with_long_timeouts(server)};
+    } catch (const std::exception& failure) {
+        throw std::runtime_error(fmt::format("cannot use TRANCA_BENCH_REDIS_URL: {}", failure.what()));
     }
 }
 

@@ -2,9 +2,8 @@
 
 // The servers under test. Each deployment is started on first use and stopped when the program exits.
 //
-// Temporary servers listen on loopback TCP and have persistence disabled. If REDIS_URL is set, it replaces the single
-// server. That server may hold other data, because the suite never flushes or reconfigures it, and all of the suite's
-// keys contain key_prefix().
+// Temporary servers listen on loopback TCP and have persistence disabled. If TRANCA_BENCH_REDIS_URL is set, it replaces
+// the single server. The suite never flushes or reconfigures that server, and all of its own keys contain key_prefix().
 
 #include <sys/types.h>
 
@@ -27,7 +26,7 @@ enum class deployment {
     cluster,  ///< A Redis Cluster of three masters.
 };
 
-/// Returns the servers of a deployment. Throws std::runtime_error if one fails to start or REDIS_URL is unsupported.
+/// Returns the servers of a deployment. Throws std::runtime_error if one fails to start or its URL is unsupported.
 [[nodiscard]] const std::vector<connection_options>& servers_of(deployment kind);
 
 [[nodiscard]] std::deque<connection> connect_to_all(const std::vector<connection_options>& servers);

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""program_test.py PROGRAM: tests tranca_bench end to end, with runs that are too short to measure anything."""
+"""program_test.py PROGRAM [TEST]...: tests tranca_bench end to end, with runs that are too short to measure anything."""
 
 import json
 import os
+import select
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -17,7 +19,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(REPORT))
 from results import BASELINE, load, undisturbed
 
-ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
+ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "TRANCA_BENCH_REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
 OURS = "tranca_px_lock"  # The library that every workload with a lock runs.
 RENEWED = "tranca_px_lock_renewed"
@@ -171,7 +173,10 @@ class LongHolds(unittest.TestCase):
 class ExternalServer(unittest.TestCase):
     def setUp(self):
         self.socket = temporary_directory(self.addCleanup) / "redis.sock"
-        command = ["redis-server", "--port", "0", "--unixsocket", self.socket, "--requirepass", "s3cret", "--save", ""]
+        with socket.create_server(("127.0.0.1", 0)) as unused:
+            self.port = str(unused.getsockname()[1])
+        addresses = ["--bind", "127.0.0.1", "--port", self.port, "--unixsocket", self.socket]
+        command = ["redis-server", *addresses, "--requirepass", "s3cret", "--save", ""]
         self.server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
         self.addCleanup(self.server.kill)
         next(line for line in self.server.stdout if "ready to accept" in line.lower())
@@ -183,7 +188,7 @@ class ExternalServer(unittest.TestCase):
         return subprocess.check_output([*login, *command], text=True).strip()
 
     def start_long_run(self, pattern, *options):
-        suite = start_suite(pattern, *options, REDIS_URL=self.url, TRANCA_BENCH_MARKET_SECONDS="300")
+        suite = start_suite(pattern, *options, TRANCA_BENCH_REDIS_URL=self.url, TRANCA_BENCH_MARKET_SECONDS="300")
         self.addCleanup(suite.communicate)
         self.addCleanup(suite.kill)
         while self.redis("DBSIZE") == "1":
@@ -191,10 +196,27 @@ class ExternalServer(unittest.TestCase):
         return suite
 
     def test_removes_only_its_own_keys(self):
-        status, output, errors = run_suite("primitive|uncontended|marketplace_1_1", REDIS_URL=self.url)
+        status, output, errors = run_suite("primitive|uncontended|marketplace_1_1", TRANCA_BENCH_REDIS_URL=self.url)
         self.assertEqual(status, 0, errors)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
         self.assertNotIn("s3cret", output + errors)
+
+    def test_is_named_without_its_login(self):
+        self.redis("ACL", "SETUSER", "alice", "on", ">s3cret", "~*", "+@all")
+        for scheme, address in ("unix", self.socket), ("redis", f"127.0.0.1:{self.port}"):
+            url = f"{scheme}://alice:s3cret@{address}"
+            status, output, errors = run_suite("primitive_px_lock/", "--benchmark_format=json", TRANCA_BENCH_REDIS_URL=url)
+            self.assertEqual(status, 0, errors)
+            self.assertIn(f"using the server at {address}\n", errors)
+            self.assertIn(f" at {address}.\n", summarize(self.addCleanup, json.loads(output)))
+            self.assertNotRegex(output + errors, "alice|s3cret")
+
+    def test_redis_url_is_ignored(self):
+        status, _, errors = run_suite("primitive_px_lock/", REDIS_URL=self.url)
+        self.assertEqual(status, 0, errors)
+        self.assertNotIn("cmdstat_info", self.redis("INFO", "commandstats"))
+        self.assertEqual(errors.count("REDIS_URL is ignored"), 1)
+        self.assertIn("using a temporary server", errors)
 
     def test_interrupt_removes_the_keys(self):
         suite = self.start_long_run("marketplace")
@@ -231,15 +253,51 @@ class ExternalServer(unittest.TestCase):
         program = temporary_directory(self.addCleanup) / "fake"
         program.write_text("#!/bin/sh\necho error s3cret >&2; echo output s3cret; sleep 600\n")
         program.chmod(0o755)
-        _, output, errors = run_suite("^hand_over/fake", REDIS_URL=self.url, TRANCA_BENCH_PEERS=str(program.parent))
+        url = f"redis://:s3cret@127.0.0.1:{self.port}"
+        _, output, errors = run_suite("^hand_over/fake", TRANCA_BENCH_REDIS_URL=url, TRANCA_BENCH_PEERS=str(program.parent))
         self.assertIn("error ***", output)
         self.assertNotIn("s3cret", output + errors)
 
     def test_wrong_password_is_not_printed(self):
-        status, _, errors = run_suite(".", REDIS_URL=self.url.replace("s3cret", "mistaken"))
+        status, _, errors = run_suite(".", TRANCA_BENCH_REDIS_URL=self.url.replace("s3cret", "mistaken"))
         self.assertEqual(status, 1)
         self.assertIn("WRONGPASS", errors)
         self.assertNotIn("mistaken", errors)
+
+
+class UnsupportedUrl(unittest.TestCase):
+    """tests/run-extended also runs these in a build with TLS, because elsewhere tranca itself rejects rediss://."""
+
+    def assert_rejected(self, url, listener, reason, **environment):
+        with start_suite("primitive_px_lock/", TRANCA_BENCH_REDIS_URL=url, **environment) as suite:
+            select.select([listener, suite.stdout], [], [], 60)  # Waits for a connection, or for the program to exit.
+            connections, _, _ = select.select([listener], [], [], 0)
+            if connections:
+                suite.kill()
+            output, errors = suite.communicate()
+        self.assertFalse(connections, "the program should not connect")
+        self.assertEqual(suite.returncode, 1)
+        self.assertRegex(errors, "cannot use TRANCA_BENCH_REDIS_URL: .*" + reason)
+        self.assertNotIn("s3cret", output + errors)
+
+    def test_is_rejected_before_connecting(self):
+        for url, reason in {
+            "rediss://:s3cret@{}": "TLS",
+            "valkeys://:s3cret@{}?verify=no": "TLS",
+            "rediss-cluster://:s3cret@{}": "TLS",
+            "redis-cluster://:s3cret@{}": "single server",
+            "redis-sentinel://:s3cret@{}/master": "single server",
+            "redis://:s3cret%0A@{}": "line break",
+        }.items():
+            with self.subTest(url), socket.create_server(("127.0.0.1", 0)) as listener:
+                self.assert_rejected(url.format(f"127.0.0.1:{listener.getsockname()[1]}"), listener, reason)
+
+    def test_unix_socket_is_rejected_with_peers(self):
+        peers = temporary_directory(self.addCleanup)
+        (peers / "fake").touch()
+        path = temporary_directory(self.addCleanup) / "redis.sock"
+        with socket.create_server(str(path), family=socket.AF_UNIX) as listener:
+            self.assert_rejected(f"unix://:s3cret@{path}", listener, "Unix sockets", TRANCA_BENCH_PEERS=str(peers))
 
 
 class Peer(unittest.TestCase):
