@@ -1,6 +1,6 @@
 // Limits each account to five concurrent calls, across all threads and processes that share one Redis.
 //
-//     calls_per_account [URL]
+//     calls_per_account URL
 //
 // Six calls arrive for alice and two for bob. Start a second copy to see it share the limit, or end one with kill -9 to
 // see its permits return within three seconds.
@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <functional>
 #include <future>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
@@ -43,7 +44,8 @@ void run_worker(tranca::connection& redis, const std::string& account) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
+    if (argc < 2) throw std::invalid_argument{"usage: calls_per_account URL"};
+    auto options = tranca::connection_options::parse(argv[1]);
     options.command_timeout = 500ms;  // Leaves a renewal time for a retry.
     options.connect_timeout = 500ms;
     tranca::connection redis{options};  // All threads share it.

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <stdexcept>
 #include <string>
 #include <thread>
 
@@ -74,7 +75,8 @@ void print_leader(const tranca::connection& redis, const tranca::fenced_lock& le
 }  // namespace
 
 int main(int argc, char** argv) try {
-    auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
+    if (argc < 2) throw std::invalid_argument{"usage: leader_election URL [ADDRESS]"};
+    auto options = tranca::connection_options::parse(argv[1]);
     options.command_timeout = 500ms;  // Leaves a renewal time for a retry.
     options.connect_timeout = 500ms;
     const tranca::connection redis{options};

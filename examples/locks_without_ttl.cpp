@@ -1,6 +1,6 @@
 // Lists the locks that never expire, and so stay taken if their holder has crashed ("Redis in Action", section 6.2.5).
 //
-//     locks_without_ttl [URL]
+//     locks_without_ttl URL
 //
 // A naive_lock has no TTL, and a timeout_lock has none if its holder crashed between its two commands. This program
 // only reads, because it cannot know whether a holder is alive. Try it after `redis-cli SET lock:stuck someone`.
@@ -39,7 +39,8 @@ std::set<std::string> find_locks(tranca::connection& redis) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
+    if (argc < 2) throw std::invalid_argument{"usage: locks_without_ttl URL"};
+    tranca::connection redis{argv[1]};
     reject_cluster(redis);
     int count = 0;
     for (const auto& key : find_locks(redis)) {

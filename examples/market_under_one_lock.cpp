@@ -1,12 +1,13 @@
 // The marketplace of "Redis in Action", section 6.2.3, with one lock for the whole market.
 //
-//     market_under_one_lock [URL]
+//     market_under_one_lock URL
 //
 // Alice and Bob can each afford two items. Each of them tries to buy all six at once, with one thread per item.
 // The hash tag {market} matters only in a Cluster, where it keeps the keys of a purchase on one master.
 
 #include <cstdio>
 #include <future>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -35,7 +36,8 @@ bool buy(const tranca::connection& redis, const std::string& buyer, const std::s
 }  // namespace
 
 int main(int argc, char** argv) try {
-    tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
+    if (argc < 2) throw std::invalid_argument{"usage: market_under_one_lock URL"};
+    tranca::connection redis{argv[1]};
     const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
     redis.command("HSET", "{market}:funds", "alice", 25, "bob", 25, "seller", 0);
     for (const auto& item : items)

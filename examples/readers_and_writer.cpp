@@ -1,7 +1,7 @@
 // Reports on two accounts while other processes transfer money. Reports run side by side, and their balances always
 // add up to zero, because a transfer cannot come between their two reads.
 //
-//     readers_and_writer [URL]         prints a report
+//     readers_and_writer URL           prints a report
 //     readers_and_writer URL AMOUNT    transfers the amount from Alice to Bob
 
 #include <cstdio>
@@ -37,7 +37,8 @@ void transfer(const tranca::read_write_lock& accounts, int amount) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const tranca::connection redis{argc > 1 ? argv[1] : "redis://127.0.0.1"};
+    if (argc < 2) throw std::invalid_argument{"usage: readers_and_writer URL [AMOUNT]"};
+    const tranca::connection redis{argv[1]};
     const tranca::read_write_lock accounts{redis, "{accounts}", {30s}};  // In a Cluster, commit() needs a hash tag.
     if (argc > 2) transfer(accounts, std::stoi(argv[2]));
     else report(redis, accounts);

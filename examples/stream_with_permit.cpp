@@ -1,12 +1,13 @@
 // A long-lived stream that keeps its permit, and is closed when it loses it ("Redis in Action", section 6.3.3).
 //
-//     stream_with_permit [URL]
+//     stream_with_permit URL
 //
 // The account may have one stream. The main thread shows that it outlasts the TTL, and then deletes its permit.
 
 #include <chrono>
 #include <cstdio>
 #include <future>
+#include <stdexcept>
 #include <string>
 #include <thread>
 
@@ -48,7 +49,8 @@ void serve(tranca::guard acquired) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    auto options = tranca::connection_options::parse(argc > 1 ? argv[1] : "redis://127.0.0.1");
+    if (argc < 2) throw std::invalid_argument{"usage: stream_with_permit URL"};
+    auto options = tranca::connection_options::parse(argv[1]);
     options.command_timeout = 400ms;  // Leaves a renewal time for a retry.
     options.connect_timeout = 400ms;
     tranca::connection redis{options};

@@ -38,6 +38,12 @@ TEST_F(Examples, WaitForTheLockAndReleaseIt) {
     }
 }
 
+TEST_F(Examples, NeedAUrlRatherThanUsingTheLocalServer) {
+    for (const std::string name : {"market_under_one_lock", "market_under_several_locks", "calls_per_account",
+                                   "stream_with_permit", "locks_without_ttl", "readers_and_writer", "leader_election"})
+        EXPECT_THAT(run_example(name, {}, 1), ElementsAre(HasSubstr("usage: " + name + " URL")));
+}
+
 TEST_F(Examples, SellEachItemOnceAndOverdrawNobody) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
         EXPECT_THAT(output_of(name),
