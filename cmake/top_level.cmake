@@ -16,5 +16,12 @@ if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   endif()
 endif()
 
+# cmake/scripts/build sets this, so that it uses the libraries that bootstrap has checked. CMake would otherwise prefer
+# those of a conda environment in PATH, whose libstdc++ can be too old for the compiler. The variable is set here rather
+# than on the command line, because the compiler and the build tools still have to be found in PATH.
+if(TRANCA_IGNORE_LIBRARIES_IN_PATH)
+  set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)
+endif()
+
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

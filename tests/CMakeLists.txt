@@ -31,7 +31,7 @@ if(TRANCA_TEST_PYTHON)
 endif()
 set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every directory that adds tests")
 
-find_program(PYTHON3 python3)
+find_program(PYTHON3 python3 HINTS ENV PATH)
 if(NOT TARGET fmt::fmt)
   find_package(fmt QUIET)
 endif()

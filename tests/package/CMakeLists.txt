@@ -5,4 +5,5 @@ foreach(mode add_subdirectory shared deb conan own_hiredis optional_packages old
              clang_library gcc_library)
   tranca_add_consumer(${mode} "${PROJECT_SOURCE_DIR}")
 endforeach()
+tranca_add_check(dependency_search "${CMAKE_CURRENT_SOURCE_DIR}/check_dependency_search")
 tranca_add_check(package_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" mistakes.cpp "${CMAKE_CXX_COMPILER}" -std=c++17)
