@@ -78,7 +78,8 @@ awaitable<std::string> respond(locking_loop& loop, const settings& config, std::
     }
 }
 
-// If the client disconnects or is too slow, the exception ends only this coroutine.
+// A failed read or write ends only this coroutine. Nothing watches the client between the two, so a request still waits
+// for its permit and calls the backend after its client has left.
 awaitable<void> serve(locking_loop& loop, const settings& config, std::shared_ptr<tcp::socket> client) {
     constexpr std::size_t max_request_size = 8'192;
     const auto watchdog = close_at(client, tranca::clock::now() + 2 * config.timeout + 30s);

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -18,42 +20,60 @@
 template <class Lock>
 concept works_by_polling = !std::is_same_v<Lock, tranca::fifo_lock> && !std::is_same_v<Lock, tranca::read_lock>;
 
+/// Points to a guard, which is empty if the lock was busy. The last copy releases the lock in the background.
+template <class Guard = tranca::guard>
+class [[nodiscard]] lock_handle {
+public:
+    lock_handle() = default;
+    explicit lock_handle(std::shared_ptr<Guard> held) : guard_{std::move(held)} {}
+
+    /// Returns whether the lock is held and its lease has not ended.
+    explicit operator bool() const& { return guard_ && *guard_; }
+    explicit operator bool() const&& = delete;  // To keep the lock, give the handle a name.
+
+    Guard* operator->() const { return guard_.get(); }
+
+private:
+    std::shared_ptr<Guard> guard_ = std::make_shared<Guard>();
+};
+
 /// An event loop, and the 16 threads that make its blocking calls to Redis. The connection should allow as many
 /// concurrent requests, as it does by default.
 ///
 /// To shut down, stop context(), and destroy this object once run() has returned. That drops the calls that have not
 /// begun, destroys the unfinished coroutines, and waits until their locks are released or have expired. Whatever those
-/// coroutines refer to must therefore outlive this object, whereas no guard may.
+/// coroutines refer to must therefore be declared before this object, whereas no handle may outlive it.
 class locking_loop {
 public:
+    using seconds = std::chrono::duration<double>;
+
+    /// Returns the context to run your server on. Awaiting the other functions elsewhere throws errc::invalid_argument.
     [[nodiscard]] asio::io_context& context() { return context_; }
 
     /// Polls until it has acquired `lock`, or `wait` has passed. Store the lock in a variable first, because g++ 11 and
     /// 12 crash on a temporary one in a co_await expression.
     ///
     /// @tparam Guard A tranca::guard, or a tranca::renewing_guard for work that can outlast the TTL.
-    /// @return null if the lock has stayed busy. Otherwise, `*result` is true until the lease ends, and the last copy
-    ///     of the pointer releases the lock in the background.
+    /// @return A handle, which is false if the lock has stayed busy.
     /// @throws tranca::error if any attempt fails.
     template <class Guard = tranca::guard, works_by_polling Lock>
-    asio::awaitable<std::shared_ptr<Guard>> try_acquire_for(Lock lock, std::chrono::duration<double> wait) {
+    asio::awaitable<lock_handle<Guard>> try_acquire_for(Lock lock, seconds wait) {
         using namespace std::chrono_literals;
         const auto deadline = tranca::clock::now() + wait;
+        const auto purpose = "acquire " + lock.main_key();
 
         // A thread makes only one attempt, because busy locks would delay free ones if threads waited for them.
-        const auto attempt = [&]() -> std::shared_ptr<Guard> {
-            // While Redis hangs, attempts pile up, and each would cost a timeout although its caller is overdue.
-            const bool is_overdue = tranca::clock::now() > deadline + tranca::default_timeout;
-            if (is_overdue)
-                throw tranca::error{tranca::errc::timeout, "waiting for a thread to acquire " + lock.main_key()};
+        const auto attempt = [&] {
             auto held = lock.try_acquire();
-            if (!held) return nullptr;
-            return {new Guard{std::move(held)}, [this](Guard* done) { release_in_background(done); }};
+            if (!held) return lock_handle<Guard>{};
+            const auto deleter = [this](Guard* done) { release_in_background(done); };
+            return lock_handle{std::shared_ptr<Guard>{new Guard{std::move(held)}, deleter}};
         };
 
         asio::steady_timer timer{context_};
         for (auto pause = 1ms;; pause = std::min(2 * pause, 50ms)) {
-            auto held = co_await run_on(attempts_, attempt);
+            const auto time_left = std::max<seconds>(deadline - tranca::clock::now(), 0s);
+            auto held = co_await run_on(attempts_, attempt, time_left + tranca::default_timeout, purpose);
             if (held || tranca::clock::now() >= deadline) co_return held;
             timer.expires_after(pause);
             co_await timer.async_wait(asio::use_awaitable);
@@ -61,12 +81,15 @@ public:
     }
 
     /// Calls `function` on another thread, and returns its result or throws its exception. Use this for commit(),
-    /// extend(), release() and your own commands, but never to wait for a lock.
-    /// The function has to be a variable, because g++ 11 and 12 destroy a temporary lambda twice in a co_await.
-    /// It is copied, so capture anything move-only by reference.
+    /// extend(), release() and your own commands, but never to wait for a lock. Cancellation does not stop the call.
+    ///
+    /// @param function A variable, because g++ 11 and 12 destroy a temporary lambda twice in a co_await. It is copied,
+    ///     so capture anything move-only by reference.
+    /// @throws tranca::error with errc::timeout, without calling `function`, if no thread was free within `max_delay`.
+    ///     That is noticed only when a thread becomes free.
     template <class Function>
-    auto call(Function& function) {
-        return run_on(calls_, function);
+    auto call(Function& function, seconds max_delay = tranca::default_timeout) {
+        return run_on(calls_, function, max_delay, "call Redis");
     }
 
 private:
@@ -77,17 +100,29 @@ private:
     };
 
     template <class Function, class Result = std::invoke_result_t<Function&>>
-    asio::awaitable<Result> run_on(asio::thread_pool& threads, Function& function) {
-        return run_task(threads, std::packaged_task<Result()>{function});
+    asio::awaitable<Result> run_on(asio::thread_pool& threads, Function& function, seconds max_delay,
+                                   std::string_view purpose) {
+        // While Redis hangs, tasks pile up, and each would cost a timeout although its caller is overdue.
+        auto unless_overdue = [function, max_delay, purpose](seconds delay) mutable -> Result {
+            if (delay > max_delay)
+                throw tranca::error{tranca::errc::timeout, "waiting for a thread to " + std::string{purpose}};
+            return function();
+        };
+        return run_task(threads, std::packaged_task<Result(seconds)>{std::move(unless_overdue)});
     }
 
+    // Runs `task` on one of the threads, and tells it how long it has waited for that.
     template <class Result>
-    asio::awaitable<Result> run_task(asio::thread_pool& threads, std::packaged_task<Result()> task) {
+    asio::awaitable<Result> run_task(asio::thread_pool& threads, std::packaged_task<Result(seconds)> task) {
+        if (!context_.get_executor().running_in_this_thread())
+            throw tranca::error{tranca::errc::invalid_argument, "use loop.context() instead of your own io_context"};
+
+        const auto queued_at = tranca::clock::now();
         auto result = task.get_future();
         const auto keep_loop_running = asio::make_work_guard(context_);
         const auto start = [&](auto handler) {
-            asio::post(threads, [&task, resume = std::move(handler)]() mutable {
-                task();
+            asio::post(threads, [&task, queued_at, resume = std::move(handler)]() mutable {
+                task(tranca::clock::now() - queued_at);
                 asio::post(std::move(resume));  // Continues the coroutine on its own executor.
             });
         };

@@ -7,3 +7,8 @@ foreach(mode add_subdirectory shared deb conan own_hiredis optional_packages old
 endforeach()
 tranca_add_check(dependency_search "${CMAKE_CURRENT_SOURCE_DIR}/check_dependency_search")
 tranca_add_check(package_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" mistakes.cpp "${CMAKE_CXX_COMPILER}" -std=c++17)
+if(TARGET tranca_locking_loop)
+  tranca_add_check(locking_loop_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" locking_loop_mistakes.cpp
+                   "${CMAKE_CXX_COMPILER}" -std=c++20 -DASIO_HAS_CO_AWAIT -DASIO_HAS_STD_COROUTINE
+                   "-I${PROJECT_SOURCE_DIR}/examples/gateway" "-I${TRANCA_ASIO_INCLUDE_DIR}")
+endif()

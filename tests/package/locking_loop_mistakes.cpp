@@ -1,0 +1,8 @@
+// The mistakes with examples/gateway/locking_loop.hpp that must not compile, for check_mistakes.
+#include "locking_loop.hpp"
+
+// Diagnostic: give the handle a name
+asio::awaitable<bool> work_without_the_lock(locking_loop& loop, tranca::px_lock lock) {
+    if (co_await loop.try_acquire_for(lock, std::chrono::seconds{1})) co_return true;
+    co_return false;
+}
