@@ -58,9 +58,10 @@ struct renewal_options {
 /// Redis or stop renewing first wait for a renewal in progress. A renewing_guard is move-only. After fork(), the
 /// child's copy is false and releases nothing.
 ///
-/// Each guard costs a thread, or two with on_lost, so a process should not hold more than about 1,000 at a time. A
-/// guard that ends before its first renewal leaves its threads to the next guard of its connection. Such a spare thread
-/// ends within a second, or with the connection.
+/// Each guard costs a thread, or two with on_lost, so a process should not hold more than about 1,000 at a time. Each
+/// renewal also occupies a context, so keep guards * round trip below contexts * TTL / 6. A guard that ends before its
+/// first renewal leaves its threads to the next guard of its connection. Such a spare thread ends within a second, or
+/// with the connection.
 ///
 /// Source: *Redis in Action*, section 6.3.3, which refreshes the permit of a long-lived stream.
 class [[nodiscard]] renewing_guard {
@@ -75,7 +76,7 @@ public:
     ///     thread_safety::single_threaded, if `max_hold` is negative, or if a naive_lock, which has no lease, is given
     ///     any option. The lock then stays with `held`.
     /// @throws error with errc::no_resources if no thread can be started. The lock is then released.
-    explicit renewing_guard(guard&& held, renewal_options options = {}) {
+    [[nodiscard]] explicit renewing_guard(guard&& held, renewal_options options = {}) {
         detail::require_not_negative(options.max_hold, "max_hold");
         if (!held.empty())
             renewer_.reset(new detail::guard_renewer{held, options.max_hold, std::move(options.on_lost)});

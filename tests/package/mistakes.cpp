@@ -4,6 +4,9 @@
 // Diagnostic: warning: .*use detach
 std::string take(const tranca::px_lock& lock) { return lock.acquire().owner_token(); }
 
+// Diagnostic: warning: ignoring .*nodiscard
+void renew(const tranca::px_lock& lock) { tranca::renewing_guard{lock.acquire()}; }
+
 // Diagnostic: error: .*a semaphore has several holders
 void adapt(const tranca::atomic_semaphore& permits) { const tranca::lockable adapter{permits}; }
 
