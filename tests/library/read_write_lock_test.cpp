@@ -27,6 +27,16 @@ TEST_F(ReadWriteLock, KeepsEveryOtherLockOutUntilTheLastReaderLeaves) {
     EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
+TEST_F(ReadWriteLock, EvictsOneReaderByItsListedToken) {
+    auto stuck = elsewhere().read().acquire();
+    const auto tokens = redis.command("ZRANGE", "lock:thing:{lock:thing}:readers", 0, -1);
+    auto healthy = elsewhere().read().acquire();
+    EXPECT_EQ(lock.read().release(tokens[0].text()), release_result::released);
+    EXPECT_FALSE(stuck.extend());
+    EXPECT_TRUE(healthy.extend());
+    EXPECT_TRUE(lock.write().try_acquire().empty());
+}
+
 TEST_F(ReadWriteLock, NeverAdmitsAWaiterBesideTheOtherSide) {
     auto held = lock.write().acquire();
     ASSERT_TRUE(elsewhere().read().try_acquire_for(1s).empty());
