@@ -268,12 +268,11 @@ TEST_F(FakeSentinels, MayDenyTheOptionalCommands) {
     EXPECT_EQ(reached(), "new");
 }
 
-TEST_F(FakeSentinels, DelayOnlyThreeChecksIfTheyAllHang) {
+TEST_F(FakeSentinels, DelayOneLongCheckAndThreeShorterOnesIfTheyAllHang) {
     EXPECT_EQ(reached(), "old");
     all_reply(always(""));
-    for (int check = 0; check < 3; ++check)
-        EXPECT_TRUE(takes_between(1'500ms, 2'500ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
-    EXPECT_TRUE(takes_between(0ms, 700ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
+    for (const auto delay : {1'500ms, 1'000ms, 1'000ms, 1'000ms, 0ms})
+        EXPECT_TRUE(takes_between(delay, delay + 700ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
 }
 
 TEST_F(FakeSentinels, DelayOnlyOneCheckIfAMinorityHangs) {

@@ -55,10 +55,6 @@ struct node {
         return address.host == other.host && address.port == other.port;
     }
 
-    [[nodiscard]] static milliseconds check_timeout(const connection_options& options) noexcept {
-        return (std::max)(options.connect_timeout / 4, milliseconds{1});
-    }
-
     const server_address address;
     batching_pool requests;
     /// The pool for checks. Its timeouts are short, because requests wait for a check and another node may answer it.
@@ -79,7 +75,7 @@ private:
     }
 
     [[nodiscard]] static connection_options for_discovery(connection_options options) {
-        options.connect_timeout = check_timeout(options);
+        options.connect_timeout = (std::max)(options.connect_timeout / 4, milliseconds{1});
         options.command_timeout = options.connect_timeout;
         options.database = 0;
         return options;
@@ -95,18 +91,21 @@ using node_ptr = std::shared_ptr<node>;
 /// that error has to reach the application.
 ///
 /// A resting node cannot report a failover, and timeouts tend to come together with one. The nodes may therefore save
-/// up `max_savings` in all, in equal shares.
+/// up `max_savings` in all, in equal shares. Long checks in quick succession would starve the renewals, so a call that
+/// has spent a third of that amount also skips the nodes that have failed lately.
 template <class Ask>
 void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, milliseconds max_savings, const Ask& ask) {
     constexpr int max_failures = 4;
     const auto by_rest = [](const auto& a, const auto& b) { return a->budget.rests_until() < b->budget.rests_until(); };
     std::stable_sort(nodes.begin(), nodes.end(), by_rest);
     error all_failures{errc::connect_failed, "no server has answered"};
+    const auto time_limit = deadline_after(max_savings / 3 / token_bucket::cost_factor);
     int answers = 0;
     int failures = 0;
     for (const auto& each : nodes) {
         const auto start = clock::now();
-        if (has_route && (start < each->budget.rests_until() || failures == max_failures)) break;
+        const auto rested_by = start < time_limit ? start : deadline_after(-max_savings, start);
+        if (has_route && (each->budget.rests_until() > rested_by || failures == max_failures)) break;
         try {
             const bool is_enough = ask(*each);
             if (is_enough) return;
@@ -182,9 +181,9 @@ protected:
 
     [[nodiscard]] const connection_options& settings() const noexcept { return settings_; }
 
-    /// Returns the savings that pay for six timeouts of a check.
+    /// Returns the savings that pay for six timeouts of node::discovery.
     [[nodiscard]] milliseconds max_savings() const noexcept {
-        return 6 * token_bucket::cost_factor * node::check_timeout(settings_);
+        return 6 * token_bucket::cost_factor * milliseconds{settings_.connect_timeout} / 4;
     }
 
     /// Returns the cached route without checking it, or null if no route is known.
