@@ -10,7 +10,7 @@ class TokenBucket : public ::testing::Test {
 protected:
     [[nodiscard]] clock::duration rest_after(milliseconds time_lost, milliseconds capacity = 20s) {
         bucket.charge(time_lost, capacity, now);
-        return bucket.rests_until() - now;
+        return bucket.rests_until - now;
     }
 
     token_bucket bucket;

@@ -275,6 +275,15 @@ TEST_F(FakeSentinels, DelayOneLongCheckAndThreeShorterOnesIfTheyAllHang) {
         EXPECT_TRUE(takes_between(delay, delay + 700ms, [&] { EXPECT_EQ(reached_after_check(), "old"); }));
 }
 
+TEST_F(FakeSentinels, AreAskedAfterTwoThatHangDespiteABriefFailure) {
+    first.reply_with(always("", ending::reset));
+    EXPECT_EQ(reached(), "old");
+    std::this_thread::sleep_for(5s);
+    all_reply(always(""));
+    first.reply_with(naming(new_master, 2));
+    EXPECT_EQ(reached(), "new");
+}
+
 TEST_F(FakeSentinels, DelayOnlyOneCheckIfAMinorityHangs) {
     EXPECT_EQ(reached(), "old");
     first.reply_with(always(""));

@@ -35,15 +35,15 @@ public:
         // Debts do not add up, because a caller without a route queries even a node that rests.
         empty_at_ = std::clamp(empty_at_, deadline_after(-capacity, now), now);
         empty_at_ += cost_factor * time_lost;
-        rests_until_ = (std::max)(empty_at_, now);
+        rests_until = (std::max)(empty_at_, now);
+        rests_without_savings_until = now + cost_factor * time_lost;
     }
 
-    /// Returns the end of the last rest, or the time of the last failure if that has caused none.
-    [[nodiscard]] clock::time_point rests_until() const noexcept { return rests_until_; }
+    clock::time_point rests_until = (clock::time_point::min)();  ///< The time of the failure if it has caused no rest.
+    clock::time_point rests_without_savings_until = (clock::time_point::min)();
 
 private:
     clock::time_point empty_at_ = (clock::time_point::min)();  // The savings are the time since then.
-    clock::time_point rests_until_ = (clock::time_point::min)();
 };
 
 /// A sentinel, a master or a member of a Cluster. Its pools connect on demand.
@@ -91,21 +91,21 @@ using node_ptr = std::shared_ptr<node>;
 /// that error has to reach the application.
 ///
 /// A resting node cannot report a failover, and timeouts tend to come together with one. The nodes may therefore save
-/// up `max_savings` in all, in equal shares. Long checks in quick succession would starve the renewals, so a call that
-/// has spent a third of that amount also skips the nodes that have failed lately.
+/// up `max_savings` in all, in equal shares. Long checks in quick succession would starve the renewals, so savings
+/// count only at the start of a call, for as long as a third of them pays for. By default, that is a second.
 template <class Ask>
 void ask_in_turn(std::vector<node_ptr> nodes, bool has_route, milliseconds max_savings, const Ask& ask) {
     constexpr int max_failures = 4;
-    const auto by_rest = [](const auto& a, const auto& b) { return a->budget.rests_until() < b->budget.rests_until(); };
+    const auto by_rest = [](const auto& a, const auto& b) { return a->budget.rests_until < b->budget.rests_until; };
     std::stable_sort(nodes.begin(), nodes.end(), by_rest);
     error all_failures{errc::connect_failed, "no server has answered"};
-    const auto time_limit = deadline_after(max_savings / 3 / token_bucket::cost_factor);
+    const auto savings_count_until = deadline_after(max_savings / 3 / token_bucket::cost_factor);
     int answers = 0;
     int failures = 0;
     for (const auto& each : nodes) {
         const auto start = clock::now();
-        const auto rested_by = start < time_limit ? start : deadline_after(-max_savings, start);
-        if (has_route && (each->budget.rests_until() > rested_by || failures == max_failures)) break;
+        if (has_route && (start < each->budget.rests_until || failures == max_failures)) break;
+        if (has_route && start >= savings_count_until && start < each->budget.rests_without_savings_until) continue;
         try {
             const bool is_enough = ask(*each);
             if (is_enough) return;
