@@ -31,7 +31,8 @@ public:
     explicit operator bool() const& { return guard_ && *guard_; }
     explicit operator bool() const&& = delete;  // To keep the lock, give the handle a name.
 
-    Guard* operator->() const { return guard_.get(); }
+    Guard* operator->() const& { return guard_.get(); }
+    Guard* operator->() const&& = delete;  // A temporary handle releases its lock at once.
 
 private:
     std::shared_ptr<Guard> guard_ = std::make_shared<Guard>();

@@ -96,7 +96,8 @@ TEST_F(LockingLoop, RejectsTheFirstCallOnAnotherContext) {
 TEST_F(LockingLoop, AcceptsAStrandOfItsContext) {
     auto result = asio::co_spawn(asio::make_strand(loop->context()), loop->try_acquire_for(lock, 1h), asio::use_future);
     run_on_threads(4, [&] { loop->context().run(); });
-    EXPECT_FALSE(result.get()->empty());
+    const auto held = result.get();
+    EXPECT_TRUE(held);
 }
 
 TEST_F(LockingLoop, SendsNoCallOrAttemptThatIsOverdue) {
