@@ -1,8 +1,9 @@
 # Compiles and runs the C++ examples of the README, the guides and the public headers.
 
 find_package(spdlog QUIET)
-if(NOT PYTHON3 OR NOT spdlog_FOUND OR NOT TARGET tranca_locking_loop)
-  tranca_add_skipped(docs_test "python3, spdlog or Asio")
+if(NOT PYTHON3 OR NOT spdlog_FOUND OR NOT TARGET tranca_locking_loop
+   OR NOT EXISTS "${TRANCA_ASIO_INCLUDE_DIR}/asio/experimental/awaitable_operators.hpp")
+  tranca_add_skipped(docs_test "python3, spdlog or Asio 1.19")
   return()
 endif()
 
