@@ -64,6 +64,7 @@ std::vector<connection_options> single_server() {
     try {
         const auto server = connection_options::parse(url);
         reject_unsupported(server);
+        const connection validated{server};  // Sends nothing. A malformed host could contain the login, and be printed.
         return {with_long_timeouts(server)};
     } catch (const std::exception& failure) {
         throw std::runtime_error(fmt::format("cannot use TRANCA_BENCH_REDIS_URL: {}", failure.what()));

@@ -288,6 +288,8 @@ class UnsupportedUrl(unittest.TestCase):
             "redis-cluster://:s3cret@{}": "single server",
             "redis-sentinel://:s3cret@{}/master": "single server",
             "redis://:s3cret%0A@{}": "line break",
+            "redis://alice%3As3cret%40{}": "host name",
+            "redis://localhost;password=s3cret": "host name",
         }.items():
             with self.subTest(url), socket.create_server(("127.0.0.1", 0)) as listener:
                 self.assert_rejected(url.format(f"127.0.0.1:{listener.getsockname()[1]}"), listener, reason)
