@@ -32,8 +32,8 @@ struct rules {
     bool resends{false};                        // replies can be lost, so a request may be executed twice
     std::optional<milliseconds> overtaking{};   // for a fair lock: how much later a request may be and still win
     std::optional<milliseconds> stale_route{};  // how long after a failover a client may still use the old master
-    std::optional<milliseconds> gap{};    // how long a lock may go unused; also forbids lost leases
-    bool errors_must_be_in_doubt{false};  // only a request that was under way may fail
+    std::optional<milliseconds> gap{};          // how long a lock may go unused; also forbids lost leases
+    bool errors_must_be_in_doubt{false};        // only a request that was under way may fail
 };
 
 struct violation {
