@@ -1,5 +1,6 @@
 // The semaphores: their limits, expiry, crashes, and the helper lock of a guarded_semaphore.
 #include "library/library_fixture.hpp"
+#include "support/documented_acl.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
@@ -293,10 +294,9 @@ TEST_F(AtomicSemaphore, LeavesNoKeyAfterItsLastPermitHasExpired) {
 }
 
 TEST_F(AtomicSemaphore, NeedsOnlyTheDocumentedPermissions) {
-    const acl_user user{server,
-                        "app",
-                        {"~app:*", "+eval", "+time", "+pexpireat", "+zadd", "+zcount", "+zrange", "+zrem",
-                         "+zremrangebyscore", "+zscore"}};
+    auto rules = documented_commands("atomic_semaphore");
+    rules.emplace_back("~app:*");
+    const acl_user user{server, "app", rules};
     connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
     auto held = atomic_semaphore{limited, "thing", 1, {.prefix = "app:"}}.acquire();
     EXPECT_TRUE(held.extend());
