@@ -31,7 +31,7 @@ TEST_F(FencedLock, IssuesIncreasingTokensToContendingThreads) {
     });
 }
 
-TEST_F(FencedLock, IsTheOnlyPrimitiveWithAToken) {
+TEST_F(FencedLock, HasATokenOnlyInTheGuardThatHoldsIt) {
     EXPECT_EQ(px_lock(redis, "thing").acquire().fence(), std::nullopt);
     auto held = lock.acquire();
     EXPECT_EQ(rival.try_acquire().fence(), std::nullopt);
