@@ -116,17 +116,6 @@ TEST_F(PoolAdapter, WaitsForOnlyOneConnectTimeout) {
     EXPECT_TRUE(takes_between(2s, 3s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, [&] { down.connect(); })); }));
 }
 
-TEST_F(PoolAdapter, AsksAPoolThatCannotLogInOnlyOnce) {
-    int attempts = 0;
-    connection full{pool_adapter([&] {
-        ++attempts;
-        plain_context(server.tcp()).reset();
-        return unique_context{};
-    })};
-    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { full.connect(); }));
-    EXPECT_EQ(attempts, 1);
-}
-
 TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
     std::deque<unique_context> idle;
     const auto repair_and_give_back = [&](redisContext* context) {

@@ -13,15 +13,7 @@ namespace tranca::testing {
 
 class fake_server : private tcp_proxy {
 public:
-    explicit fake_server(responder reply, transport listen = transport::tcp, fake_reply first = {})
-        : tcp_proxy{{}, listen} {
-        reply_with(std::move(reply), std::move(first));
-    }
-
-    // Returns a server that sends `first` to every new connection and never replies to commands.
-    [[nodiscard]] static fake_server greeting(fake_reply first) {
-        return fake_server{[](const seen_command&) { return fake_reply{}; }, transport::tcp, std::move(first)};
-    }
+    explicit fake_server(responder reply) : tcp_proxy{address{}} { reply_with(std::move(reply)); }
 
     using tcp_proxy::commands;
     using tcp_proxy::connections_open;

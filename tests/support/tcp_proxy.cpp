@@ -81,10 +81,9 @@ tcp_proxy::tcp_proxy(address upstream, transport listen)
       thread_{[this](auto& watched) { return prepare(watched); }, [this](const auto& watched) { handle(watched); }} {}
 tcp_proxy::~tcp_proxy() = default;
 
-void tcp_proxy::reply_with(responder reply, fake_reply greeting) {
+void tcp_proxy::reply_with(responder reply) {
     thread_.run([&] {
         responder_ = std::move(reply);
-        greeting_ = std::move(greeting);
         for (auto& connection : connections_)  // A scripted reply must not overtake a real one that is still pending.
             if (!connection.pending.empty()) connection.end(ending::reset);
     });
@@ -266,8 +265,6 @@ void tcp_proxy::accept_all() {
             set_nonblocking(client);
             if (server) set_nonblocking(server);
             connections_.push_back({connections_seen_, std::move(client), std::move(server)});
-            connections_.back().reply(greeting_);
-            pump(connections_.back(), direction::to_client);
         } catch (const std::system_error&) {
             close_with_reset(client);
         }

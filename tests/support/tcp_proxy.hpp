@@ -104,8 +104,8 @@ public:
     void forget_commands();
 
 protected:
-    // From the next command on, `reply` replaces the server. New connections receive `greeting` first.
-    void reply_with(responder reply, fake_reply greeting = {});
+    // From the next command on, `reply` replaces the server.
+    void reply_with(responder reply);
 
 private:
     struct stream;
@@ -157,7 +157,6 @@ private:
 
     address upstream_;
     responder responder_;
-    fake_reply greeting_;
     temporary_directory home_;  // Contains the Unix socket.
     const address where_;
     unique_fd listener_{listen_on(where_)};
