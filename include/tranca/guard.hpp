@@ -150,8 +150,8 @@ public:
     /// @throws error as transaction() does. The destructor then releases the lock if necessary.
     reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
 
-    /// Releases the lock in one round trip, or gives up after two timeouts. The guard is false afterwards, whatever the
-    /// outcome.
+    /// Releases the lock in one round trip. If Redis does not answer, this typically gives up after two timeouts, but
+    /// can take about ten on a connection that threads share. The guard is false afterwards, whatever the outcome.
     ///
     /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock
     ///     operation, the next call or the destructor tries again. The result is also unknown if a retry finds the lock
