@@ -6,7 +6,7 @@
 #include <asio/experimental/awaitable_operators.hpp>
 #endif
 
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,18 +1,19 @@
 # The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
-set_source_files_properties(long_outage_test.cpp contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
-tranca_add_tests(library_test *_test.cpp BY_FILE)
+set_source_files_properties(connections/long_outage_test.cpp contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
+tranca_add_tests(library_test *.cpp locks/*.cpp semaphores/*.cpp guards/*.cpp connections/*.cpp errors_and_events/*.cpp
+                 BY_FILE)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
 # The library is also tested on machines without fmt, which only tranca/fmt.hpp and the examples need.
 if(TARGET fmt::fmt)
   target_link_libraries(library_test PRIVATE fmt::fmt)
 else()
-  set_source_files_properties(fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
-  set_tests_properties(library.fmt_test_0 PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
+  set_source_files_properties(errors_and_events/fmt_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
+  set_tests_properties(library.errors_and_events.fmt_test_0 PROPERTIES SKIP_REGULAR_EXPRESSION "0 tests")
 endif()
 
 # Hidden symbols keep the dynamic linker from merging the plugin's copy of the library with the test's.
-add_library(test_plugin MODULE plugin.cpp)
+add_library(test_plugin MODULE programs/plugin.cpp)
 target_link_libraries(test_plugin PRIVATE tranca::header_only)
 set_target_properties(test_plugin PROPERTIES CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 tranca_warnings(test_plugin)
@@ -39,21 +40,21 @@ if(NOT TRANCA_SANITIZE STREQUAL "thread" AND NOT CMAKE_CROSSCOMPILING) # Their o
   list(APPEND exit_programs exit_on_spare_thread)
 endif()
 foreach(program IN LISTS exit_programs)
-  add_executable(${program} ${program}.cpp)
+  add_executable(${program} programs/${program}.cpp)
   target_link_libraries(${program} PRIVATE tranca::tranca)
   tranca_warnings(${program})
   tranca_test_flags(${program})
   tranca_add_check(${program} ${program})
 endforeach()
 
-add_executable(fast_math fast_math.cpp)
+add_executable(fast_math programs/fast_math.cpp)
 target_link_libraries(fast_math PRIVATE tranca::header_only)
 tranca_test_flags(fast_math)
 target_compile_options(fast_math PRIVATE -O2 -ffast-math)
 tranca_add_check(fast_math fast_math)
 
 if(TRANCA_HAS_TLS)
-  add_executable(static_guard static_guard.cpp)
+  add_executable(static_guard programs/static_guard.cpp)
   target_link_libraries(static_guard PRIVATE tranca::tranca)
   tranca_warnings(static_guard)
   tranca_test_flags(static_guard)

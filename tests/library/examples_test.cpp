@@ -1,5 +1,5 @@
 // The examples, each of which runs as a process against the test's server.
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 #include "support/cluster_fixture.hpp"
 
 namespace tranca::testing {

@@ -1,6 +1,6 @@
 // The failure mode of each primitive, and that the next stage does not have it. verify/interleave searches for
 // the same failures in every order of the clients' commands.
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

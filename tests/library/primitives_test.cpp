@@ -1,6 +1,6 @@
 // The behavior that all primitives share.
-#include "library/event_recorder.hpp"
-#include "library/library_fixture.hpp"
+#include "library/fixtures/event_recorder.hpp"
+#include "library/fixtures/library_fixture.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {

@@ -3,7 +3,7 @@
 
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 #include "support/cluster_fixture.hpp"
 #include "support/sentinel_fixture.hpp"
 

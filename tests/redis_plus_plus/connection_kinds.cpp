@@ -1,7 +1,7 @@
 // Runs the contract suite of tests/library/contract on redis-plus-plus.
 #include <tranca/adapters/redis_plus_plus.hpp>
 
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 

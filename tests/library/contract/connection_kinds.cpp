@@ -1,5 +1,5 @@
 // The kinds of connection that need nothing but hiredis, each set up as an application would.
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,6 +1,6 @@
 // The event handler on each kind of connection. primitives_test.cpp checks the events of each primitive.
-#include "library/contract/connection_fixture.hpp"
-#include "library/event_recorder.hpp"
+#include "library/fixtures/connection_fixture.hpp"
+#include "library/fixtures/event_recorder.hpp"
 
 namespace tranca::testing {
 namespace {

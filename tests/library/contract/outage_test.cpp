@@ -1,5 +1,5 @@
 // What a connection does during an outage, and which releases it repeats afterward.
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <sys/resource.h>
 #include <ucontext.h>
 
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 #include "support/signals.hpp"
 
 namespace tranca::testing {

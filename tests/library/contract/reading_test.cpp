@@ -1,5 +1,5 @@
 // px_lock::reading().
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

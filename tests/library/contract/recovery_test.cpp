@@ -1,6 +1,6 @@
 // Every lock operation after every brief fault. Whatever the outcome, the call returns in time, no commit is applied
 // twice, and the connection's next lock operation leaves no lock behind.
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

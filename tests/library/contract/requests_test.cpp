@@ -1,7 +1,7 @@
 // Locks and commands on a healthy server.
-#include "library/contract/connection_fixture.hpp"
-#include "library/name_spellings.hpp"
-#include "library/spellings.hpp"
+#include "library/fixtures/connection_fixture.hpp"
+#include "library/fixtures/name_spellings.hpp"
+#include "library/fixtures/spellings.hpp"
 
 namespace tranca::testing {
 namespace {

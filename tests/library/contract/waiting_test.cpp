@@ -1,5 +1,5 @@
 // Several threads that wait on one connection. The merge gate also runs these tests under ThreadSanitizer.
-#include "library/contract/connection_fixture.hpp"
+#include "library/fixtures/connection_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

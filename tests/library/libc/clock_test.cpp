@@ -4,7 +4,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace {
 

@@ -3,7 +3,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace {
 

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/system/threads.hpp>
 
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace {
 

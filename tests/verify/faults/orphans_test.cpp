@@ -1,6 +1,6 @@
 // Threads use locks and permits while random faults strike. The checker `no_orphans_after_recovery` then requires
 // that one more lock operation on the healthy server leaves exactly the locks that are still in use.
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

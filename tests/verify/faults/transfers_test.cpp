@@ -1,7 +1,7 @@
 // Tellers move money between a few accounts by reading both balances and committing new ones, while faults strike.
 // Under a multi_lock, the total must never change. The control nests two px_locks, and can commit under only one of
 // them.
-#include "library/library_fixture.hpp"
+#include "library/fixtures/library_fixture.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,0 +1,146 @@
+// How readers share a read_write_lock. fifo_lock_test.cpp covers the queue and the write side.
+#include "library/fixtures/fifo_fixture.hpp"
+#include "support/documented_acl.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class ReadWriteLock : public fifo_fixture {
+protected:
+    [[nodiscard]] read_write_lock elsewhere(milliseconds ttl = 1min) { return {another_process(), "thing", {ttl}}; }
+
+    const read_write_lock lock{redis, "thing", {1min}};
+    const std::string readers = helpers + "readers";
+};
+
+TEST_F(ReadWriteLock, KeepsEveryOtherLockOutUntilTheLastReaderLeaves) {
+    auto first = lock.read().acquire(), second = elsewhere().read().try_acquire();
+    for (auto* const reader : {&first, &second}) {
+        EXPECT_TRUE(lock.write().try_acquire().empty());
+        EXPECT_TRUE(naive_lock(redis, "thing").try_acquire().empty());
+        EXPECT_TRUE(timeout_lock(redis, "thing").try_acquire().empty());
+        EXPECT_TRUE(px_lock(redis, "thing").try_acquire().empty());
+        EXPECT_TRUE(fenced_lock(redis, "thing").try_acquire().empty());
+        EXPECT_TRUE(multi_lock(redis, {"other", "thing"}).try_acquire().empty());
+        EXPECT_EQ(reader->release(), release_result::released);
+    }
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(ReadWriteLock, EvictsOneReaderByItsListedToken) {
+    auto stuck = elsewhere().read().acquire();
+    const auto tokens = redis.command("ZRANGE", "lock:thing:{lock:thing}:readers", 0, -1);
+    auto healthy = elsewhere().read().acquire();
+    EXPECT_EQ(lock.read().release(tokens[0].text()), release_result::released);
+    EXPECT_FALSE(stuck.extend());
+    EXPECT_TRUE(healthy.extend());
+    EXPECT_TRUE(lock.write().try_acquire().empty());
+}
+
+TEST_F(ReadWriteLock, NeverAdmitsAWaiterBesideTheOtherSide) {
+    auto held = lock.write().acquire();
+    ASSERT_TRUE(elsewhere().read().try_acquire_for(1s).empty());
+    held.release();
+    held = lock.read().acquire();
+    EXPECT_TRUE(elsewhere().write().try_acquire_for(1s).empty());
+}
+
+TEST_F(ReadWriteLock, ServesBothSidesInOrderAndAdjacentReadersTogether) {
+    auto held = lock.read().acquire();
+    auto writer = enqueue(elsewhere().write());
+    ASSERT_TRUE(lock.read().try_acquire().empty());
+    auto first = enqueue(elsewhere().read(), 2), second = enqueue(elsewhere().read(), 3);
+    auto late_writer = enqueue(elsewhere().write(), 4), late_reader = enqueue(elsewhere().read(), 5);
+    held.release();
+    EXPECT_TRUE(promptly(writer));
+    held = promptly(first);
+    EXPECT_TRUE(promptly(second));
+    EXPECT_EQ(late_reader.wait_for(1s), std::future_status::timeout);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(promptly(late_writer));
+    EXPECT_TRUE(promptly(late_reader));
+    EXPECT_THAT(raw.keys(), ElementsAre(fences));
+}
+
+TEST_F(ReadWriteLock, AdmitsAReaderWhenTheWriterAheadGivesUp) {
+    const auto held = lock.read().acquire();
+    std::stop_source stop;
+    auto writer = std::async(std::launch::async, [&] { return lock.write().try_acquire_for(1h, stop.get_token()); });
+    EXPECT_TRUE(comes_to_have_tickets(1));
+    std::this_thread::sleep_for(50ms);
+    auto reader = enqueue(elsewhere().read(), 2);
+    stop.request_stop();
+    EXPECT_TRUE(writer.get().empty());
+    EXPECT_TRUE(promptly(reader));
+}
+
+TEST_F(ReadWriteLock, AdmitsAHundredWaitingThreadsTogether) {
+    auto held = elsewhere().write().acquire();
+    std::vector<std::future<guard>> waits(100);
+    for (auto& each : waits)
+        each = std::async(std::launch::async, [&] { return lock.read().acquire(); });
+    std::this_thread::sleep_for(1s);
+    held.release();
+    EXPECT_TRUE(eventually(2s, [&] { return raw.checked_command({"ZCARD", readers}) == 100; }));
+}
+
+TEST_F(ReadWriteLock, ExpiresACrashedReaderAmongLiveOnes) {
+    auto live = lock.read().acquire();
+    const auto crashed = elsewhere(1s).read().acquire().detach();
+    std::this_thread::sleep_for(1'100ms);
+    EXPECT_TRUE(lock.write().try_acquire().empty());
+    EXPECT_FALSE(lock.read().extend(crashed));
+    EXPECT_EQ(live.release(), release_result::released);
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(ReadWriteLock, LastsOnlyAsLongAsItsRemainingReaders) {
+    auto longest = lock.read().acquire();
+    elsewhere(1s).read().acquire().abandon();
+    longest.release();
+    std::this_thread::sleep_for(1'100ms);
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(ReadWriteLock, DoesNotReviveAReaderWhoseLockWasDeleted) {
+    auto stale = lock.read().acquire();
+    raw.del("lock:thing");
+    const auto next = lock.read().acquire();
+    EXPECT_FALSE(stale.extend());
+    EXPECT_EQ(stale.release(), release_result::expired);
+    EXPECT_TRUE(lock.write().try_acquire().empty());
+}
+
+TEST_F(ReadWriteLock, ReportsKeysOfTheWrongTypeAndLeavesThemAlone) {
+    for (const auto& key : {"lock:thing"s, readers, queue}) {
+        make_wrong_type(server, key);
+        EXPECT_TRUE(fails_with(errc::wrong_type, "lock:thing", [&] { return lock.read().try_acquire(); })) << key;
+        EXPECT_THAT(raw.keys(), ElementsAre(key));
+        raw.flush();
+    }
+}
+
+TEST_F(ReadWriteLock, GivesAReaderNeitherATokenNorACommit) {
+    auto held = lock.read().acquire();
+    EXPECT_EQ(held.fence(), std::nullopt);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "read lock", [&] { return held.commit({{"INCR", "done"}}); }));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(ReadWriteLock, WorksWithTheDocumentedPermissions) {
+    auto rules = documented_commands("read_write_lock");
+    rules.emplace_back("~lock:*");
+    const acl_user user{server, "app", rules};
+    const read_write_lock limited{connection{user.url()}, "thing"};
+    auto held = limited.write().acquire();
+    auto wait = enqueue(limited.read());
+    held.release();
+    held = promptly(wait);
+    EXPECT_EQ(limited.read().acquire().release(), release_result::released);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+}  // namespace
+}  // namespace tranca::testing
