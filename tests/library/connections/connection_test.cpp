@@ -488,5 +488,43 @@ TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
 }
 #endif
 
+// A proxy hides its shards, and one of them never answers for the key "lock:hung".
+TEST(ShardingProxy, DelaysOneCallerAtATimeAndRarelyForAHungShard) {
+    const fake_server proxy{[](const seen_command& command) {
+        if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
+        return fake_reply{command.text().find("lock:hung") == std::string::npos ? ":1\r\n" : ""};
+    }};
+    const connection redis{proxy.url() + "?command_timeout=500ms"};
+    const px_lock healthy{redis, "healthy"}, hung{redis, "hung", {1min}};
+    healthy.acquire().release();
+    std::array guards{hung.acquire(), hung.acquire(), hung.acquire()};
+    for (auto& each : guards)
+        EXPECT_EQ(each.release(), release_result::unknown);
+
+    const auto earlier = proxy.commands(matching_regex("lock:hung"));
+    const deadline end{3s};
+    run_on_threads(4, [&] {
+        for (; !end.expired(); std::this_thread::sleep_for(50ms))
+            EXPECT_TRUE(healthy.extend("token"));
+    });
+    EXPECT_EQ(proxy.commands(matching_regex("lock:hung")) - earlier, 2U);
+}
+
+using FailedRelease = library_fixture;
+
+TEST_F(FailedRelease, DoesNotKeepItsLockBusyWhileAnotherThreadSweeps) {
+    const px_lock lock{proxied, "thing"};
+    std::array guards{px_lock{proxied, "first"}.acquire(), lock.acquire()};
+    auto outage = disk_error(server);
+    for (auto& each : guards)
+        EXPECT_EQ(each.release(), release_result::unknown);
+    outage.end();
+    proxy.hold(matching_regex("lock:first"));
+    const joining_thread sweeper{[&] { px_lock{proxied, "other"}.acquire().release(); }};
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_TRUE(lock.try_acquire());
+    proxy.forward_held();
+}
+
 }  // namespace
 }  // namespace tranca::testing

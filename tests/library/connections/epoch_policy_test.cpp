@@ -1,4 +1,4 @@
-// Whom a connection believes if one address stands for all sentinels. topology_test.cpp tests the requests around that.
+// Whom a connection believes if one address stands for all sentinels. sentinel_test.cpp tests the requests around that.
 #include <tranca/detail/session/sentinel_session.hpp>
 
 #include "library/fixtures/library_fixture.hpp"

@@ -716,5 +716,12 @@ TEST_F(Redlock, WithdrawsAVoteThatArrivesAfterTheDecision) {
     EXPECT_TRUE(keys_become("00111"));
 }
 
+TEST(Topology, IsRejectedByAQuorum) {
+    for (const std::string url : {"redis-cluster://a", "redis-sentinel://a/name"}) {
+        const std::vector<std::string> masters{"redis://b", url, "redis://c"};
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "failover", [&] { return quorum{masters}; }));
+    }
+}
+
 }  // namespace
 }  // namespace tranca::testing
