@@ -1,56 +1,11 @@
 // The behavior that all primitives share.
 #include "library/fixtures/event_recorder.hpp"
-#include "library/fixtures/library_fixture.hpp"
+#include "library/fixtures/primitive_fixture.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
 
-static_assert(!std::is_copy_constructible_v<guard> && !std::is_copy_assignable_v<guard>);
-static_assert(std::is_nothrow_move_constructible_v<guard> && std::is_nothrow_move_assignable_v<guard>);
-static_assert(!std::is_constructible_v<bool, guard>, "a temporary guard would release before the body of an if");
-
-template <class Lock>
-class Primitive : public library_fixture {
-protected:
-    static constexpr bool is_reader = std::is_same_v<Lock, read_lock>;
-    static constexpr bool has_queue = is_reader || std::is_same_v<Lock, fifo_lock>;
-    using rival_type = std::conditional_t<is_reader, fifo_lock, Lock>;
-
-    [[nodiscard]] static Lock make_on(const connection& through, const lock_options& options = {},
-                                      const std::string& name = "thing") {
-        if constexpr (std::is_same_v<Lock, naive_lock>) return {through, name, {.poll = options.poll}};
-        else if constexpr (is_multi_lock) return {through, {name, name + " too"}, options};
-        else if constexpr (std::is_same_v<Lock, redlock>) return {quorum{{through}}, name, options};
-        else if constexpr (is_lock) return {through, name, options};
-        else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
-    }
-
-    /// Returns a primitive that excludes this one.
-    [[nodiscard]] static rival_type make_rival_on(const connection& through, const lock_options& options = {}) {
-        if constexpr (is_reader) return {through, "thing", options};
-        else return make_on(through, options);
-    }
-
-    /// Matches the command whose reply tells the next attempt that it has succeeded.
-    [[nodiscard]] static command_match grant() {
-        if (has_queue) return matching_regex("first_ticket|join_queue");
-        if (is_atomic_semaphore) return matching_regex("ZCOUNT");
-        if (is_multi_lock || std::is_same_v<Lock, fenced_lock>) return matching_regex("'NX'");
-        return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, clock_semaphore> ? 1 : 2, "EXEC");
-    }
-
-    [[nodiscard]] bool is_free() {
-        return raw.exists(lock.main_key()) + raw.exists("thing:owner") + raw.exists("lock:thing too") == 0;
-    }
-
-    static constexpr bool is_lock = !std::is_base_of_v<counting_semaphore, Lock>;
-    static constexpr bool is_multi_lock = std::is_same_v<Lock, multi_lock>;
-    static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, atomic_semaphore>;
-    const Lock lock = make_on(proxied), direct = make_on(redis);
-    const rival_type rival = make_rival_on(redis);
-    const std::string quoted_key = '"' + lock.main_key() + (is_multi_lock ? ", lock:thing too" : "") + '"';
-};
 using all_primitives =
     ::testing::Types<naive_lock, timeout_lock, px_lock, fenced_lock, multi_lock, fifo_lock, read_lock, clock_semaphore,
                      fair_semaphore, guarded_semaphore, atomic_semaphore, redlock>;
@@ -566,77 +521,6 @@ TEST_F(Permissions, AreCheckedForAPxLockAfterAMultiLock) {
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return multi_lock{limited, {"a", "b"}}.acquire(); }));
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return px_lock{limited, "a"}.acquire(); }));
     EXPECT_THAT(raw.keys(), IsEmpty());
-}
-
-using Guard = Primitive<px_lock>;
-
-TEST_F(Guard, MovesItsLockAndReleasesTheOneItReplaces) {
-    auto first = lock.acquire();
-    auto second = std::move(first);
-    EXPECT_EQ(first.release(), release_result::not_held);
-    EXPECT_FALSE(is_free());
-    second = make_on(redis, {}, "other").acquire();
-    EXPECT_TRUE(is_free());
-    EXPECT_EQ(second.release(), release_result::released);
-}
-
-TEST_F(Guard, ReportsAReleaseAfterItsLeaseEnded) {
-    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
-    std::this_thread::sleep_for(500ms);
-    EXPECT_EQ(held.release(), release_result::expired);
-    EXPECT_TRUE(is_free());
-}
-
-TEST_F(Guard, DetachesNoTokenIfItIsFalse) {
-    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
-    std::this_thread::sleep_for(500ms);
-    EXPECT_EQ(held.detach(), "");
-    held = {};
-    EXPECT_TRUE(is_free()) << "the guard still releases its lock";
-}
-
-TEST_F(Guard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
-    auto held = lock.acquire();
-    proxy.swallow_reply("EVAL");
-    EXPECT_EQ(held.release(), release_result::unknown);
-}
-
-TEST_F(Guard, ReportsAnExpiredLeaseDespiteALostReply) {
-    auto held = make_on(proxied, {500ms}).acquire();
-    const auto next = rival.acquire();
-    proxy.swallow_reply("EVAL");
-    EXPECT_EQ(held.release(), release_result::taken);
-}
-
-TEST_F(Guard, ReportsALostLockDespiteAClosedConnection) {
-    auto held = lock.acquire();
-    raw.del("lock:thing");
-    proxy.reset_connections();
-    EXPECT_EQ(held.release(), release_result::expired);
-}
-
-TEST_F(Guard, ReportsTheOutcomeOfASecondRelease) {
-    for (const bool first_one_arrives : {false, true}) {
-        auto held = lock.acquire();
-        proxy.refuse_connections();
-        if (first_one_arrives) proxy.swallow_reply("EVAL");
-        else proxy.reset_connections();
-        EXPECT_EQ(held.release(), release_result::unknown);
-        proxy.accept_connections();
-        EXPECT_EQ(held.release(), first_one_arrives ? release_result::unknown : release_result::released);
-    }
-}
-
-TEST_F(Guard, StaysWithTheParentAfterFork) {
-    auto held = lock.acquire();
-    child_process child{[&] {
-        EXPECT_FALSE(held);
-        EXPECT_EQ(held.release(), release_result::not_held);
-        EXPECT_TRUE(lock.try_acquire().empty());
-    }};
-    EXPECT_EQ(child.wait(generous_timeout), exited(0));
-    EXPECT_EQ(proxy.connections_seen(), 2U);
-    EXPECT_EQ(held.release(), release_result::released);
 }
 
 }  // namespace

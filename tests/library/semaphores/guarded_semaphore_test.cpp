@@ -1,0 +1,120 @@
+// The helper lock of guarded_semaphore. counting_semaphore_test.cpp covers its permits.
+#include "library/fixtures/library_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using HelperLock = library_fixture;
+
+TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    auto held = permits.acquire();
+    EXPECT_EQ(proxy.commands(matching_regex("^SET .* NX PX 10000$")), 1u);
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+    held.release();
+    raw.set("thing:owner", "not a sorted set");
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return permits.try_acquire(); }));
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
+TEST_F(HelperLock, MakesTheSemaphoreBusyAfterItsWait) {
+    raw.set("lock:thing", "another", 60s);
+    const guarded_semaphore permits{redis, "thing", 1, {}, {.wait = 50ms}};
+    EXPECT_TRUE(takes_between(50ms, 1s, [&] { EXPECT_TRUE(permits.try_acquire().empty()); }));
+}
+
+TEST_F(HelperLock, AdmitsABurstOverASlowLink) {
+    proxy.delay_requests(2ms);
+    std::vector<std::future<bool>> callers;
+    for (int i = 0; i < 16; ++i) {
+        callers.push_back(std::async(std::launch::async, [&] {
+            connection own{options_for(proxy.where())};
+            return !guarded_semaphore{own, "thing", 100}.try_acquire().empty();
+        }));
+    }
+    for (auto& is_admitted : callers)
+        EXPECT_TRUE(is_admitted.get());
+}
+
+TEST_F(HelperLock, IsNotTakenWhileTheSemaphoreIsFull) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    const auto held = permits.acquire();
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire_for(100ms).empty());
+    EXPECT_EQ(proxy.commands("ZCOUNT"), proxy.commands().size());
+}
+
+TEST_F(HelperLock, IsNotTakenBecauseOfAnotherLocksUnconfirmedRelease) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    const auto held = permits.acquire();
+    auto other = px_lock{proxied, "other"}.acquire();
+    const auto rejecting_writes = disk_error(server);
+    other = {};
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(proxy.commands("SET"), 0U);
+}
+
+TEST_F(HelperLock, WorksWithinAKeyPattern) {
+    const acl_user user{server,
+                        "app",
+                        {"~app:*", "+eval", "+set", "+get", "+del", "+pexpire", "+multi", "+exec", "+zadd", "+zrank",
+                         "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore", "+zcount"}};
+    connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
+    const guarded_semaphore permits{limited, "app:calls", 1, {.now = clock_at(0ms)}, {.prefix = "app:lock:"}};
+    const auto held = permits.acquire();
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(proxy.commands("SET|ZADD"), 0U);
+    wall += 10s;
+    EXPECT_EQ(permits.available(), 1);
+}
+
+TEST_F(HelperLock, IsNotAwaitedBeyondTheCallersDeadline) {
+    raw.set("lock:thing", "another", 60s);
+    const guarded_semaphore permits{redis, "thing", 1, {}, {.wait = 5s}};
+    EXPECT_TRUE(takes_between(50ms, 500ms, [&] { EXPECT_TRUE(permits.try_acquire_for(50ms).empty()); }));
+}
+
+TEST_F(HelperLock, IsPolledByAWaitLikeAnyBusyLock) {
+    raw.set("lock:thing", "crashed", 60s);
+    EXPECT_TRUE(guarded_semaphore(proxied, "thing", 1, {}, {.wait = 1h}).try_acquire_for(3s).empty());
+    EXPECT_LE(proxy.commands("SET"), 270U);
+}
+
+TEST_F(HelperLock, FailsAnAttemptThatOutlastsItsTtl) {
+    proxy.delay_replies(300ms, "EXEC");
+    const guarded_semaphore permits{proxied, "thing", 1, {}, {.ttl = 500ms}};
+    EXPECT_TRUE(fails_with(errc::timeout, "helper lock", [&] { return permits.try_acquire(); }));
+    EXPECT_EQ(permits.available(), 1);
+}
+
+TEST_F(HelperLock, FailsAnAttemptWhosePermitExpiresDuringItsRelease) {
+    const guarded_semaphore permits{proxied, "thing", 1, {500ms}};
+    permits.acquire().release();
+    proxy.delay_replies(600ms, matching_regex("^EVAL[^]* lock:thing"));
+    EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return permits.try_acquire(); }));
+}
+
+TEST_F(HelperLock, GivesASecondChanceIfThePermitExpiresDuringItsRelease) {
+    connection own{options_for(proxy.where(), 1s)};
+    const guarded_semaphore permits{own, "thing", 1, {500ms}};
+    permits.acquire().release();
+    proxy.hold(matching_regex("^EVAL[^]* lock:thing"));
+    EXPECT_TRUE(takes_between(1s, 2s, [&] { EXPECT_TRUE(permits.try_acquire_for(0s)); }));
+}
+
+TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
+    raw.set("lock:thing", "another", 1s);
+    EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());
+}
+
+TEST_F(HelperLock, RejectsBadOptions) {
+    for (const auto& bad : std::vector<helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.prefix = ""}})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return guarded_semaphore{redis, "thing", 1, {}, bad}; }));
+}
+
+}  // namespace
+}  // namespace tranca::testing
