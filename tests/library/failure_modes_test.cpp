@@ -10,7 +10,7 @@ protected:
     /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
     template <class Lock>
     [[nodiscard]] auto begin_attempt(const Lock& lock) {
-        auto attempt = std::async(std::launch::async, [lock] { return lock.try_acquire(); });
+        auto attempt = in_background([lock] { return lock.try_acquire(); });
         EXPECT_TRUE(eventually(generous_timeout, [&] {
             return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms);
         }));
@@ -94,7 +94,7 @@ TEST_F(FailureMode, MultiLockIsStarvedByOverlappingSingleLocks) {
 TEST_F(FailureMode, PxLockLetsItsLastHolderOvertakeAWaiter) {
     const auto overtakes = [&]<class Lock>(const Lock& greedy, const Lock& patient) {
         auto held = greedy.acquire();
-        auto wait = std::async(std::launch::async, [&] { return patient.acquire(); });
+        auto wait = in_background([&] { return patient.acquire(); });
         std::this_thread::sleep_for(500ms);
         proxy.hold(named("SET|EVAL"));
         EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
@@ -111,7 +111,7 @@ TEST_F(FailureMode, FifoLockIsStalledByAPausedWaiter) {
     const fifo_lock lock{redis, "thing"};
     auto held = lock.acquire();
     proxy.hold_reply("BLPOP");
-    auto wait = std::async(std::launch::async, [&] { return fifo_lock{proxied, "thing"}.acquire(); });
+    auto wait = in_background([&] { return fifo_lock{proxied, "thing"}.acquire(); });
     EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
     held.release();
     EXPECT_TRUE(lock.try_acquire().empty());

@@ -280,7 +280,7 @@ TYPED_TEST(Primitive, StaysInDoubtIfAClaimTimesOutAndItsRetryIsRejected) {
     hurried.acquire().release();
     const bool has_helper_lock = std::is_same_v<TypeParam, guarded_semaphore>;
     this->proxy.hold(has_helper_lock ? named("SET") : this->grant());
-    auto failure = std::async(std::launch::async, [&] { return error_of([&] { return hurried.try_acquire(); }); });
+    auto failure = in_background([&] { return error_of([&] { return hurried.try_acquire(); }); });
     ASSERT_TRUE(this->proxy.wait_until_held(generous_timeout));
     const fault claims_rejected{[&] { this->server.checked_command({"ACL", "SETUSER", "default", "+@all"}); }};
     this->server.checked_command({"ACL", "SETUSER", "default", "-set", "-setnx", "-zadd"});

@@ -197,7 +197,7 @@ void check_renewal() {
 void check_threads() {
     const auto redis = patient_connection();
     const tranca::px_lock lock{redis, "thing", {.ttl = long_ttl, .poll = 500ms, .max_poll = 500ms}};
-    std::vector<std::future<void>> workers;  // Their destructors wait.
+    std::vector<std::future<void>> workers;
     for (int i = 0; i < 64; ++i)
         workers.push_back(std::async(std::launch::async, [&] {
             for (int round = 0; round < 4; ++round) {
@@ -206,6 +206,8 @@ void check_threads() {
                 redis.command("DECR", "inside");
             }
         }));
+    for (auto& worker : workers)
+        worker.get();
 }
 
 // The server is down, and the refused connection must not be reported as a timeout.

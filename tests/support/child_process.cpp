@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 
+#include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <iostream>
 
@@ -12,10 +14,18 @@
 namespace tranca::testing {
 namespace {
 
-bool expectation_failed() {
-    const auto* const result = ::testing::UnitTest::GetInstance()->current_test_info();
-    return result != nullptr && result->result()->Failed();
-}
+// Sets the flag at once, because a child may be killed or call exit() before its function returns.
+class failure_listener : public ::testing::EmptyTestEventListener {
+public:
+    explicit failure_listener(std::atomic<bool>& has_failed) : has_failed_{has_failed} {}
+
+    void OnTestPartResult(const ::testing::TestPartResult& result) override {
+        if (result.failed()) has_failed_ = true;
+    }
+
+private:
+    std::atomic<bool>& has_failed_;
+};
 
 // In a forked child, ThreadSanitizer assumes that the parent's threads still exist and aborts if a new thread reuses
 // one of their stacks. Increasing the stack size prevents that reuse.
@@ -29,25 +39,33 @@ void use_new_stacks() {
     ::pthread_attr_destroy(&attributes);
 }
 
-}  // namespace
-
-int child_process::run(const std::function<int()>& body) noexcept {
-    int status = 0;
-    const bool failed_before = expectation_failed();
+// Returns the child's exit status.
+int run_in_child(const std::function<int()>& body, std::atomic<bool>& has_failed) noexcept {
+    ::testing::UnitTest::GetInstance()->listeners().Append(new failure_listener{has_failed});  // Takes ownership.
     use_new_stacks();
+    int status = EXIT_FAILURE;
     try {
         status = body();
-        if (!failed_before && expectation_failed()) status = failed;
     } catch (const std::exception& error) {
-        std::cerr << "a child process threw: " << error.what() << '\n';
-        status = threw;
+        ADD_FAILURE() << "a child process threw: " << error.what();
     } catch (...) {
-        std::cerr << "a child process threw an unknown exception\n";
-        status = threw;
+        ADD_FAILURE() << "a child process threw an unknown exception";
     }
     std::cout.flush();
     std::fflush(nullptr);
-    return status;
+    return has_failed ? EXIT_FAILURE : status;
+}
+
+}  // namespace
+
+void child_process::start_child(const std::function<int()>& body) {
+    process::operator=(fork([&] { return run_in_child(body, *has_failed_); }));
+}
+
+child_process::~child_process() {
+    const auto status = sigkill();
+    if (*has_failed_) ADD_FAILURE() << "a child process failed, and has printed why";
+    if (status.by_signal && status.code != SIGKILL) ADD_FAILURE() << "a child process was " << status;
 }
 
 }  // namespace tranca::testing

@@ -41,6 +41,7 @@
 
 #include <tranca/error.hpp>
 
+#include "support/checked_future.hpp"
 #include "support/deadline.hpp"
 #include "support/errors.hpp"
 #include "support/fake_server.hpp"

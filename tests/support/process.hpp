@@ -10,6 +10,7 @@
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -19,6 +20,8 @@
 #include <type_traits>
 #include <utility>
 #include <vector>
+
+#include "support/shared_memory.hpp"
 
 namespace tranca::testing {
 
@@ -102,16 +105,16 @@ private:
 //     child_process holder{[&] { connection redis{url}; EXPECT_TRUE(px_lock(redis, "a").try_acquire()); }};
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //
-// The function may return an exit status. An exception is printed to stderr and results in status 101, and a failed
-// EXPECT results in 102. The child leaves through _exit(), so it does not destroy the objects that it inherited. Fork
-// before starting threads where possible, because the other threads do not exist in the child.
+// The function may return an exit status. An exception, a failed EXPECT or a fatal signal other than SIGKILL fails the
+// test, even if it never reads that status. The child leaves through _exit(), so it does not destroy the objects that
+// it inherited. Fork before starting threads where possible, because the other threads do not exist in the child.
 class child_process : public process {
 public:
-    static constexpr int threw = 101;
-    static constexpr int failed = 102;
-
     template <typename Body>
-    explicit child_process(Body body) : process{fork([&body] { return run([&body] { return status_of(body); }); })} {}
+    explicit child_process(Body body) {
+        start_child([&body] { return status_of(body); });
+    }
+    ~child_process();
 
 private:
     template <typename Body>
@@ -124,8 +127,9 @@ private:
         }
     }
 
-    // Runs `body` in the forked child and returns the exit status.
-    static int run(const std::function<int()>& body) noexcept;
+    void start_child(const std::function<int()>& body);
+
+    shared_memory<std::atomic<bool>> has_failed_{false};
 };
 
 [[nodiscard]] inline std::optional<exit_status> exited(int code) { return exit_status{false, code}; }

@@ -10,9 +10,9 @@ class Batch : public library_fixture {
 protected:
     template <class Work>
     [[nodiscard]] static auto start_each(int count, Work work) {
-        std::vector<std::future<std::invoke_result_t<Work, int>>> results;
+        std::vector<checked_future<std::invoke_result_t<Work, int>>> results;
         for (int i = 0; i < count; ++i)
-            results.push_back(std::async(std::launch::async, work, i));
+            results.push_back(in_background(work, i));
         std::this_thread::sleep_for(200ms);  // Until all of them wait.
         return results;
     }

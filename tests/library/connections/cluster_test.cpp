@@ -75,8 +75,8 @@ TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
     EXPECT_EQ(redis.pipeline({{"INCR", left}, {"INCR", moved}}).back().integer(), 1);
     EXPECT_EQ(redis.transaction({{"INCR", moved}, {"INCR", moved}})[1].integer(), 3);
 
-    auto both = std::async(std::launch::async, [&] { redis.transaction({{"INCR", left}, {"INCR", moved}}); });
-    auto commit = std::async(std::launch::async, [&] { held.commit({{"INCR", left}, {"INCR", moved}}); });
+    auto both = in_background([&] { redis.transaction({{"INCR", left}, {"INCR", moved}}); });
+    auto commit = in_background([&] { held.commit({{"INCR", left}, {"INCR", moved}}); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return set.error_count("TRYAGAIN") >= 2; }));
     set.end_move(slot, from, to);
     both.get();

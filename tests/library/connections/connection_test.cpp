@@ -419,7 +419,7 @@ TEST_F(BorrowedContext, FailsIfASlowScriptMakesRedisRejectItsEcho) {
 
 TEST_F(BorrowedContext, KeepsItsSocketOptions) {
     proxy.hold("PING");
-    auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
+    auto pong = in_background([&] { return borrowed.command({"PING"}); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
     proxy.forward_held();

@@ -43,7 +43,7 @@ TEST_F(OwnedPool, ClosesContextsThatHaveLongBeenIdle) {
 TEST_F(OwnedPool, ClosesAllContextsAfterAFailure) {
     run_concurrently(proxied, 8);
     proxy.hold("INCR");
-    auto outlasting = std::async(std::launch::async, [&] { return proxied.command({"INCR", "a"}); });
+    auto outlasting = in_background([&] { return proxied.command({"INCR", "a"}); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     proxy.swallow_reply("GET");
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return proxied.command({"GET", "a"}); }));
@@ -74,7 +74,7 @@ TEST_F(OwnedPool, GrowsRightAfterAStall) {
     connection shared{with_limit(8, 2s)};
     shared.connect();
     auto silence = frozen(server);
-    auto opening = std::async(std::launch::async, [&] {
+    auto opening = in_background([&] {
         std::this_thread::sleep_for(500ms);
         shared.connect();  // The handshake of this second context times out after the first one has failed.
     });

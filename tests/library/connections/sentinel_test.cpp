@@ -426,7 +426,7 @@ protected:
 
     [[nodiscard]] std::optional<error> commit_and_fail_over_at(const command_match& step, direction flow) {
         proxy.hold(step, flow);
-        auto result = std::async(std::launch::async, [&] { return thrown_by([&] { return commit(); }); });
+        auto result = in_background([&] { return thrown_by([&] { return commit(); }); });
         EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
         fail_over();
         return result.get();

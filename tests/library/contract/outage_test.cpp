@@ -103,7 +103,7 @@ TEST_P(Outage, FailsTheFirstAttemptOfAWaitAtOnce) {
 
 TEST_P(Outage, IsPolledWithBackoffAndThrownAtTheDeadline) {
     inspect({"SET", lock.main_key(), "another program"});
-    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(5s); });
+    auto waiter = in_background([&] { return lock.try_acquire_for(5s); });
     std::this_thread::sleep_for(300ms);
     const auto outage = rejecting_writes();
     proxy.forget_commands();
@@ -119,7 +119,7 @@ TEST_P(Outage, DoesNotDelayAWaitThatIsStopped) {
         clock::time_point at = clock::now() + 5s;
     } const stop{};
     inspect({"SET", lock.main_key(), "another program"});
-    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(1h, stop); });
+    auto waiter = in_background([&] { return lock.try_acquire_for(1h, stop); });
     std::this_thread::sleep_for(300ms);
     const auto outage = rejecting_writes();
     EXPECT_TRUE(waiter.get().empty());
@@ -128,7 +128,7 @@ TEST_P(Outage, DoesNotDelayAWaitThatIsStopped) {
 
 TEST_P(Outage, EndsAWaitIfItIsPermanent) {
     inspect({"SET", lock.main_key(), "another program"});
-    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(1min); });
+    auto waiter = in_background([&] { return lock.try_acquire_for(1min); });
     std::this_thread::sleep_for(300ms);
     server.checked_command({"ACL", "SETUSER", "default", "-set"});
     EXPECT_EQ(waiter.wait_for(1s), std::future_status::ready);

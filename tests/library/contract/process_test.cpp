@@ -80,8 +80,8 @@ TEST_P(HostProcess, GivesAForkedChildItsOwnConnectionDuringARequest) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
     const bool opens_its_contexts = kind.name == "owned"sv || kind.name == "factory"sv || kind.discovers();
     proxy.hold("PING");
-    auto in_flight = std::async(std::launch::async, [&] { redis.connect(); });
-    auto queued = std::async(std::launch::async, [&] { redis.connect(); });
+    auto in_flight = in_background([&] { redis.connect(); });
+    auto queued = in_background([&] { redis.connect(); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     run_in_child([&] {
         if (opens_its_contexts) {

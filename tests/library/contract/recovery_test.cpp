@@ -97,7 +97,7 @@ protected:
 
     bool wait_through_the_fault() {
         const auto rival = primitive.acquire().detach();
-        auto waiter = std::async(std::launch::async, [&] { return !primitive.try_acquire_for(1min).empty(); });
+        auto waiter = in_background([&] { return !primitive.try_acquire_for(1min).empty(); });
         std::this_thread::sleep_for(300ms);
         inject_fault();
         std::this_thread::sleep_for(300ms);
@@ -147,7 +147,7 @@ protected:
 
     void stall_for(milliseconds time) {
         server.freeze();
-        stall = std::async(std::launch::async, [this, time] {
+        stall = in_background([this, time] {
             std::this_thread::sleep_for(time);
             server.resume();
         });
@@ -183,7 +183,7 @@ protected:
     std::optional<redis_server> promoted;
     redis_server* master = &server;
     unique_context replacement;
-    std::future<void> stall;
+    checked_future<void> stall;
     bool is_in_doubt = false;
 };
 INSTANTIATE_TEST_SUITE_P(, Recovery, ::testing::ValuesIn(scenarios()), ::testing::PrintToStringParamName());

@@ -253,7 +253,7 @@ TEST_P(Renewing, ReleasesAfterARenewalThatIsInProgress) {
 TEST_P(Renewing, IsFalseForOtherThreadsWhileItsCommitIsUnanswered) {
     renewing_guard held{job.acquire()};
     proxy.hold_reply(matching_regex(" INCR "));
-    auto writer = std::async(std::launch::async, [&] { return held.commit({{"INCR", "done"}}); });
+    auto writer = in_background([&] { return held.commit({{"INCR", "done"}}); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_FALSE(held);
     proxy.forward_held();

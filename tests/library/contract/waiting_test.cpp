@@ -20,7 +20,7 @@ protected:
     /// Starts a wait, and gives it the time to join the queue.
     template <class Wait>
     [[nodiscard]] static auto start(Wait wait) {
-        auto result = std::async(std::launch::async, wait);
+        auto result = in_background(wait);
         std::this_thread::sleep_for(100ms);
         return result;
     }
@@ -37,7 +37,7 @@ protected:
     }
 
     stop_flag stop;
-    std::vector<std::future<bool>> waits;
+    std::vector<checked_future<bool>> waits;
 };
 INSTANTIATE_FOR_EACH_CONNECTION(Waiting);
 

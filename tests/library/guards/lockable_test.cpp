@@ -162,7 +162,7 @@ protected:
                 static lockable adapter{px_lock{redis, "thing", {3s}}};
                 return &adapter;
             };
-            before(*std::async(std::launch::async, create).get());  // A worker may be the first to need it.
+            before(*in_background(create).get());  // A worker may be the first to need it.
             std::this_thread::sleep_for(200ms);
             std::exit(1);
         }};

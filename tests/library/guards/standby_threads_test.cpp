@@ -146,7 +146,7 @@ TEST_F(LockableGap, IsATenthOfTheHoldUpToTenMilliseconds) {
     lockable adapter{px_lock{redis, "thing"}};
     for (const auto& [hold, gap] : {std::pair{50ms, 5ms}, {5'000ms, 10ms}}) {
         adapter.lock();
-        auto next_turn = std::async(std::launch::async, [&] {
+        auto next_turn = in_background([&] {
             const std::lock_guard held{adapter};
             return steady::now();
         });

@@ -75,7 +75,7 @@ TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
 TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     const px_lock lock{proxied, "thing", {1h}};
     proxy.hold_reply("SET");
-    auto result = std::async(std::launch::async, [&] { return lock.try_acquire(); });
+    auto result = in_background([&] { return lock.try_acquire(); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     seconds_suspended += 1'800;
     proxy.forward_held();

@@ -201,10 +201,10 @@ TEST_F(WatchedHostName, DelaysOnlyOneRequestIfALookupHangs) {
     redis.connect();
     const int before = name_lookups;
     std::unique_lock hung_resolver{ports_mutex};
-    auto delayed = std::async(std::launch::async, [&] { return use_until_lookup(); });
+    auto delayed = in_background([&] { return use_until_lookup(); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return name_lookups > before; }));
     std::this_thread::sleep_for(20ms);  // Another lookup would be due.
-    auto next = std::async(std::launch::async, [&] { redis.connect(); });
+    auto next = in_background([&] { redis.connect(); });
     EXPECT_EQ(next.wait_for(generous_timeout), std::future_status::ready);
     hung_resolver.unlock();
     EXPECT_TRUE(delayed.get());

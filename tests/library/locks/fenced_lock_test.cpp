@@ -62,7 +62,7 @@ TEST_F(FencedLock, IssuesALargerTokenAfterALostReply) {
 
 TEST_F(FencedLock, IssuesALargerTokenToADelayedRequest) {
     proxy.hold(claim());
-    auto delayed = std::async(std::launch::async, [&] { return lock.try_acquire(); });
+    auto delayed = in_background([&] { return lock.try_acquire(); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     expect_next_token(rival);
     proxy.forward_held();

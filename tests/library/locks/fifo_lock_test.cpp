@@ -64,7 +64,7 @@ TEST_F(FifoLock, WithdrawsItsTicketAtADeadlineOrOnRequest) {
         EXPECT_THAT(raw.keys(), ElementsAre("lock:thing", fences));
     }
     std::stop_source stop;
-    auto wait = std::async(std::launch::async, [&] { return lock.try_acquire_for(1h, stop.get_token()); });
+    auto wait = in_background([&] { return lock.try_acquire_for(1h, stop.get_token()); });
     EXPECT_TRUE(comes_to_have_tickets(1));
     stop.request_stop();
     EXPECT_TRUE(promptly(wait).empty());
@@ -135,9 +135,7 @@ TEST_F(FifoLock, StopsBlockingBehindAProxyThatHangsUp) {
 TEST_F(FifoLock, BlocksAgainTenSecondsAfterARejection) {
     const acl_user user{server, "app", {"~*", "+@all", "-blpop"}};
     raw.checked_command({"ACL", "LOG", "RESET"});
-    auto wait = std::async(std::launch::async, [&] {
-        return fifo_lock{connection{user.url()}, "thing"}.try_acquire_for(1min);
-    });
+    auto wait = in_background([&] { return fifo_lock{connection{user.url()}, "thing"}.try_acquire_for(1min); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !raw.checked_command({"ACL", "LOG"}).items.empty(); }));
     raw.checked_command({"ACL", "SETUSER", "app", "+blpop"});
     std::this_thread::sleep_for(9s);
@@ -170,7 +168,7 @@ TEST_F(FifoLock, PausesBlockingOnlyAfterTwoFailuresInARow) {
 TEST_F(FifoLock, EndsATimedWaitWithinThreeTimeoutsOfItsDeadline) {
     const fifo_lock with_defaults{connection{server.url()}, "thing"};
     const auto start = clock::now();
-    auto wait = std::async(std::launch::async, [&] { return with_defaults.try_acquire_for(600ms); });
+    auto wait = in_background([&] { return with_defaults.try_acquire_for(600ms); });
     ASSERT_TRUE(comes_to_have_tickets(1));
     std::this_thread::sleep_for(100ms);
     const auto stall = frozen(server);
@@ -190,12 +188,12 @@ TEST_F(FifoLock, StopsBlockingIfTheServerRefusesAnotherContext) {
 
 TEST_F(FifoLock, IsExtendedAndReleasedWhileHundredsOfKeysAreAwaited) {
     constexpr std::size_t count = 200;
-    std::vector<std::future<bool>> waits;
+    std::vector<checked_future<bool>> waits;
     std::vector<guard> guards;
     for (std::size_t i = 0; i < count; ++i) {
         const fifo_lock each{redis, std::to_string(i), {.ttl = 1h, .poll = 500ms}};
         guards.push_back(each.acquire());
-        waits.push_back(std::async(std::launch::async, [each] { return !each.acquire().empty(); }));
+        waits.push_back(in_background([each] { return !each.acquire().empty(); }));
     }
     EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.keys("*:waiters").size() == count; }));
     for (auto& each : guards)

@@ -65,7 +65,7 @@ TEST_F(ReadWriteLock, ServesBothSidesInOrderAndAdjacentReadersTogether) {
 TEST_F(ReadWriteLock, AdmitsAReaderWhenTheWriterAheadGivesUp) {
     const auto held = lock.read().acquire();
     std::stop_source stop;
-    auto writer = std::async(std::launch::async, [&] { return lock.write().try_acquire_for(1h, stop.get_token()); });
+    auto writer = in_background([&] { return lock.write().try_acquire_for(1h, stop.get_token()); });
     EXPECT_TRUE(comes_to_have_tickets(1));
     std::this_thread::sleep_for(50ms);
     auto reader = enqueue(elsewhere().read(), 2);
@@ -76,9 +76,9 @@ TEST_F(ReadWriteLock, AdmitsAReaderWhenTheWriterAheadGivesUp) {
 
 TEST_F(ReadWriteLock, AdmitsAHundredWaitingThreadsTogether) {
     auto held = elsewhere().write().acquire();
-    std::vector<std::future<guard>> waits(100);
+    std::vector<checked_future<guard>> waits(100);
     for (auto& each : waits)
-        each = std::async(std::launch::async, [&] { return lock.read().acquire(); });
+        each = in_background([&] { return lock.read().acquire(); });
     std::this_thread::sleep_for(1s);
     held.release();
     EXPECT_TRUE(eventually(2s, [&] { return raw.checked_command({"ZCARD", readers}) == 100; }));

@@ -313,7 +313,7 @@ TEST_F(Redlock, IsInDoubtIfAVoteFailsAfterASplitOne) {
     delay(last(3), 100ms);
     for (auto& each : nodes)
         each.proxy.hold(matching_regex("return not"));  // The query between two votes.
-    auto failure = std::async(std::launch::async, [&] { return error_of([&] { return lock.try_acquire(); }); });
+    auto failure = in_background([&] { return error_of([&] { return lock.try_acquire(); }); });
     ASSERT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
 
     run_on(last(3), {"DEL", lock_key});
@@ -629,7 +629,7 @@ TEST_F(Redlock, GivesNoFenceUnlessAMajorityRecordsItUnderTheLock) {
         run_on(nodes, {"FLUSHALL"});
         run_on(nodes, {"XADD", fences, time + "-0", "f", "1"});
         nodes[0].proxy.hold(matching_regex("equal or smaller"));
-        auto attempt = std::async(std::launch::async, [&] { return lock.fenced().try_acquire(); });
+        auto attempt = in_background([&] { return lock.fenced().try_acquire(); });
         EXPECT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
         run_on(first(1), between_the_rounds);
         nodes[0].proxy.forward_held();

@@ -27,9 +27,9 @@ TEST_F(HelperLock, MakesTheSemaphoreBusyAfterItsWait) {
 
 TEST_F(HelperLock, AdmitsABurstOverASlowLink) {
     proxy.delay_requests(2ms);
-    std::vector<std::future<bool>> callers;
+    std::vector<checked_future<bool>> callers;
     for (int i = 0; i < 16; ++i) {
-        callers.push_back(std::async(std::launch::async, [&] {
+        callers.push_back(in_background([&] {
             connection own{options_for(proxy.where())};
             return !guarded_semaphore{own, "thing", 100}.try_acquire().empty();
         }));
