@@ -130,6 +130,8 @@ TEST_F(ExamplesInACluster, KeepTheKeysOfACommitInOneSlot) {
     run_example("readers_and_writer", {url, "10"});
     EXPECT_THAT(run_example("readers_and_writer", {url}), ElementsAre("alice has -10 and bob has 10"));
 }
+#else
+TEST(Examples, AllTests) { GTEST_SKIP() << "this build has no examples, unlike that of a plain `tests/run`"; }
 #endif
 
 }  // namespace

@@ -472,8 +472,10 @@ TEST_F(BorrowedContext, IsRejectedAfterForkOrIfItDoesNotBlock) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "blocking", [&] { return lock.try_acquire(); }));
 }
 
-#if HIREDIS_MAJOR >= 1
 TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
+#if HIREDIS_MAJOR < 1
+    GTEST_SKIP() << "RESP3 needs hiredis 1.x; run `tests/run --preset hiredis1`";
+#else
     int pushes = 0;
     context->privdata = &pushes;
     ::redisSetPushCallback(context.get(), [](void* count, void* message) {
@@ -485,8 +487,8 @@ TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
     raw.set("cached", "changed");
     EXPECT_TRUE(lock.try_acquire());
     EXPECT_GE(pushes, 1);
-}
 #endif
+}
 
 // A proxy hides its shards, and one of them never answers for the key "lock:hung".
 TEST(ShardingProxy, DelaysOneCallerAtATimeAndRarelyForAHungShard) {

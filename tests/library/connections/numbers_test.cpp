@@ -85,15 +85,17 @@ TEST_F(Numbers, IgnoreALocaleWithADecimalComma) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
-#if HIREDIS_MAJOR >= 1
 TEST_F(Numbers, AreReadFromAResp3Double) {
+#if HIREDIS_MAJOR < 1
+    GTEST_SKIP() << "RESP3 needs hiredis 1.x; run `tests/run --preset hiredis1`";
+#else
     const auto context = plain_context(server.tcp());
     ::freeReplyObject(::redisCommand(context.get(), "HELLO 3"));
     const connection resp3{context_adapter{*context}};
     EXPECT_EQ(resp3.command("ZINCRBY", "scores", 1.5, "member").real(), 1.5);
     EXPECT_TRUE(fails_with(errc::protocol, [&] { return resp3.command("ZSCORE", "scores", "member").integer(); }));
-}
 #endif
+}
 
 TEST_F(Numbers, InAStringAreNotTakenForTheReplyToACommandOfTheLibrary) {
     const std::string one = "$1\r\n1\r\n";

@@ -33,6 +33,11 @@ TEST(TlsOptions, AreRejectedIfTheyWouldBeIgnoredOrMisread) {
 
 #ifndef TRANCA_WITH_TLS
 
+// Stands in for the tests below, so that tests/run mentions them.
+TEST(Tls, AllTestsWithAServer) {
+    GTEST_SKIP() << "this build has no TLS, which needs hiredis 1.x; run `tests/run --preset hiredis1`";
+}
+
 TEST(Tls, IsNotSkippedForSentinelOrClusterIfTheBuildLacksIt) {
     for (const auto* const url : {"rediss-sentinel://h/m", "rediss-cluster://h"})
         EXPECT_TRUE(fails_with(errc::tls_failed, [&] { connection{url}; })) << url;
