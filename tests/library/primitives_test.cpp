@@ -474,19 +474,22 @@ TYPED_TEST(ServerLease, IsRequestedAgainIfConnectingHasUsedItUp) {
     EXPECT_TRUE(brief.try_acquire());
 }
 
-TYPED_TEST(Lease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {
+TYPED_TEST(ServerLease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {
     auto held = this->lock.acquire();
-    const fake_server old_master{always_error("READONLY You can't write against a read only replica.")};
+    const fake_server old_master{[](const seen_command& seen) {
+        return fake_reply{seen.text() == "PING" ? "+PONG\r\n" : "-READONLY You can't write against a replica.\r\n"};
+    }};
     const auto fail_over = [&] {
         this->proxy.redirect(old_master.where());
         this->proxy.reset_connections();
-        EXPECT_TRUE(this->proxied.pipeline({{"PING"}}).front().is_error());
+        this->proxied.connect();
         this->proxy.redirect(this->server.tcp());
     };
     fail_over();
     EXPECT_TRUE(held.extend());
     fail_over();
     EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(old_master.commands("EVAL"), 2U);
 }
 
 TYPED_TEST(Lease, RejectsBadDurations) {
@@ -494,6 +497,15 @@ TYPED_TEST(Lease, RejectsBadDurations) {
         {0ms}, {1ms}, {milliseconds::max()}, {.margin = -1ms}, {.margin = 9'999ms}, {.margin = milliseconds::max()}};
     for (const auto& options : bad)
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
+}
+
+TYPED_TEST(Lease, DoesNotDependOnTheScriptCache) {
+    for (int round = 0; round < 2; ++round) {
+        auto held = this->lock.acquire();
+        EXPECT_TRUE(held.extend());
+        EXPECT_EQ(held.release(), release_result::released);
+        this->raw.checked_command({"SCRIPT", "FLUSH"});
+    }
 }
 
 using Permissions = library_fixture;

@@ -179,9 +179,11 @@ TEST_F(Connection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
 }
 
 TEST_F(Connection, IsNotInDoubtBeforeAnyClaimWasSent) {
-    redis.command({"PING"});
-    server.sigkill();
-    EXPECT_FALSE(error_of([&] { return px_lock(redis, "a").acquire(); }).in_doubt());
+    const connection impatient{options_for(proxy.where(), 300ms)};
+    proxy.delay_replies(60'000ms, "EVAL");  // The check of the permissions.
+    const auto failure = error_of([&] { return px_lock(impatient, "a").try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_FALSE(failure.in_doubt());
 }
 
 TEST_F(Connection, NeverPrintsThePassword) {
@@ -282,6 +284,7 @@ TEST_F(Connection, SendsALargeRequestDespiteSignals) {
     connection direct{options_for(server.unix_socket())};
     const signal_storm storm;
     EXPECT_TRUE(direct.command({"ECHO", value}).text() == value);
+    EXPECT_GT(storm.count(), 0U);
 }
 
 TEST_F(Connection, TimesOutWhileSendingALargeRequest) {

@@ -74,6 +74,7 @@ TEST_P(HostProcess, ReleasesAStaticGuardAtExit) {
 
     proxy.hold(nth(2, "EVAL"));  // The first one checks the permissions.
     run_in_child(exit_with_a_lock);
+    EXPECT_TRUE(proxy.wait_until_held(0ms));
 }
 
 TEST_P(HostProcess, GivesAForkedChildItsOwnConnectionDuringARequest) {

@@ -38,6 +38,7 @@ TEST_P(ReadingWithReconnect, IsRepeatedAfterALostReply) {
     proxy.swallow_reply(matching_regex(" GET a$"));
     const auto held = lock.reading({{"GET", "a"}}).try_acquire();
     EXPECT_EQ(held.replies()[0].text(), "1");
+    EXPECT_TRUE(proxy.wait_until_swallowed(0ms));
 }
 
 TEST_P(Reading, LeavesNoLockIfAReadFails) {

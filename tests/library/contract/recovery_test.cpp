@@ -190,6 +190,7 @@ INSTANTIATE_TEST_SUITE_P(, Recovery, ::testing::ValuesIn(scenarios()), ::testing
 
 TEST_P(Recovery, LeavesNoLockBehind) {
     const bool has_succeeded = make_the_call();
+    EXPECT_TRUE(proxy.wait_until_swallowed(0ms)) << "the reply that should be lost was never sent";
     EXPECT_EQ(has_succeeded, is_expected_to_succeed(GetParam()));
     end_fault();
     complete_another_lock_operation();
