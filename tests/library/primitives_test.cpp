@@ -518,9 +518,12 @@ TEST_F(Permissions, InTheGuideSufficeForEachLock) {
         const acl_user user{server, "app", rules};
         connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
         auto held = Lock{limited, names}.acquire();
+        EXPECT_TRUE(Lock(limited, names).try_acquire().empty());
         EXPECT_TRUE(held.extend());
         EXPECT_EQ(held.release(), release_result::released);
     };
+    check(std::in_place_type<naive_lock>, "naive_lock", "thing");
+    check(std::in_place_type<timeout_lock>, "naive_lock", "thing");  // They share a row.
     check(std::in_place_type<px_lock>, "px_lock", "thing");
     check(std::in_place_type<fenced_lock>, "fenced_lock", "thing");
     check(std::in_place_type<multi_lock>, "multi_lock", std::vector<std::string>{"a", "b"});

@@ -1,5 +1,6 @@
 // What clock_semaphore, fair_semaphore and guarded_semaphore share: their limits, expiry and crashes.
 #include "library/fixtures/library_fixture.hpp"
+#include "support/documented_acl.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
@@ -57,6 +58,21 @@ TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, "limit", [&] { return this->of(limit); }));
     for (const char* const name : {"a:owner", "a:counter"})
         EXPECT_TRUE(fails_with(errc::invalid_argument, name, [&] { return TypeParam{this->redis, name, 1}; }));
+}
+
+TYPED_TEST(Permit, NeedsOnlyTheDocumentedPermissions) {
+    std::vector<std::string> rules{"~*"};
+    const auto allow = [&](const char* row) { std::ranges::copy(documented_commands(row), std::back_inserter(rules)); };
+    allow("clock_semaphore");
+    if (!std::is_same_v<TypeParam, clock_semaphore>) allow("fair_semaphore");
+    if (std::is_same_v<TypeParam, guarded_semaphore>) allow("px_lock");
+    const acl_user user{this->server, "app", rules};
+    const TypeParam permits{connection{user.url()}, "thing", 1};
+    auto held = permits.acquire();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(permits.available(), 0);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {

@@ -58,10 +58,7 @@ TEST_F(HelperLock, IsNotTakenBecauseOfAnotherLocksUnconfirmedRelease) {
 }
 
 TEST_F(HelperLock, WorksWithinAKeyPattern) {
-    const acl_user user{server,
-                        "app",
-                        {"~app:*", "+eval", "+set", "+get", "+del", "+pexpire", "+multi", "+exec", "+zadd", "+zrank",
-                         "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore", "+zcount"}};
+    const acl_user user{server, "app", {"~app:*", "+@all"}};
     connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
     const guarded_semaphore permits{limited, "app:calls", 1, {.now = clock_at(0ms)}, {.prefix = "app:lock:"}};
     const auto held = permits.acquire();
