@@ -96,7 +96,7 @@ TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
     EXPECT_TRUE(rarely_polling.try_acquire_for(std::chrono::hours::min()).empty());
     EXPECT_TRUE(takes_between(200ms, 1s, [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(200ms).empty()); }));
     const auto releaser = call_after(10ms, [&] { held.release(); });
-    EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max()));
+    EXPECT_TRUE(takes_between(0ms, 2s, [&] { EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max())); }));
 }
 
 TYPED_TEST(Primitive, ServesTheThreadsOfAConnectionInOrder) {

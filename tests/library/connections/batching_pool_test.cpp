@@ -69,12 +69,12 @@ TEST_F(Batch, HasOnlyClaimsAndReleases) {
     EXPECT_EQ(size_of([&](int i) { naive_lock{single, name(i)}.acquire().release(); }), 1U);
     EXPECT_EQ(size_of([&](int i) { px_lock{single, name(i)}.reading({{"GET", "a"}}).acquire().release(); }), 1U);
     EXPECT_EQ(size_of([&](int i) { single.command({"SET", "a", i}); }), 1U);
-    EXPECT_EQ(size_of([&](int i) { guards.at(i).extend(); }), 1U);
+    EXPECT_EQ(size_of([&](int i) { EXPECT_TRUE(guards.at(i).extend()); }), 1U);
     EXPECT_EQ(size_of([&](int i) { guards.at(i).transaction({{"INCR", "a"}}); }), 1U);
-    EXPECT_EQ(size_of([&](int i) { guards.at(i).release(); }), 4U);
+    EXPECT_EQ(size_of([&](int i) { EXPECT_EQ(guards.at(i).release(), release_result::released); }), 4U);
 
     const auto size = size_of([&](int i) { clock_semaphore{single, name(i), 1}.acquire().release(); });
-    EXPECT_EQ(size, proxy.commands(named("MULTI|Z.*|EXEC")) / 4) << "one transaction";
+    EXPECT_EQ(size, 5U) << "MULTI, three commands and EXEC";
 }
 
 TEST_F(Batch, IsNotFormedOnAUnixSocketOrAFactory) {

@@ -86,7 +86,7 @@ TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
     EXPECT_TRUE(error_of([&] { return policy.next_pause(1min, 0ms); }).in_doubt());
 
     policy.on_busy();
-    EXPECT_LE(policy.next_pause(1min, 1h), 50ms);
+    EXPECT_LE(policy.next_pause(1min, 1h).value(), 50ms);
     EXPECT_EQ(policy.next_pause(1min, 0ms), std::nullopt);
 }
 

@@ -303,10 +303,13 @@ TEST_F(FakeSentinels, AreAskedAtOnceIfTheMasterIsDemoted) {
 }
 
 TEST_F(FakeSentinels, AreNotAskedBecauseOfASlowCommand) {
-    redis = connection{url + "?check_every=600s&command_timeout=100ms"};
+    redis = connection{url + "?check_every=10s&command_timeout=100ms"};
     EXPECT_EQ(reached(), "old");
     old_master.reply_with(always(""));
     EXPECT_TRUE(fails_with(errc::timeout, old_master.where().text(), [&] { return reached(); }));
+    old_master.reply_with(serving("old"));
+    std::this_thread::sleep_for(1s);  // An early check would be due now.
+    EXPECT_EQ(reached(), "old");
     EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 1U);
 }
 

@@ -145,11 +145,11 @@ TEST_F(Tls, AcceptsAnAddressAnotherNameOrNoVerification) {
         EXPECT_EQ(connection{url}.command("PING").text(), "PONG");
 }
 
-// The proxy parses whatever is sent in the clear, and a server without TLS would run it.
+// The proxy parses a connection that begins in the clear. Within TLS, the server could not read a plaintext command.
 TEST_F(Tls, NeverSendsACommandInTheClear) {
     tcp_proxy proxy{server.tls()};
     connection redis{url_for(proxy.where(), "&command_timeout=500ms&connect_timeout=500ms")};
-    const px_lock lock{redis, "thing"};
+    const px_lock lock{redis, "thing", {1h}};
     EXPECT_EQ(lock.acquire().commit({{"INCR", "a"}})[0].integer(), 1);
     {
         const auto stall = frozen(server);  // After a timeout, the cleanup follows on the same socket.
@@ -268,8 +268,10 @@ TEST_F(Tls, KeepsTheAuthoritiesOfTheSystemWhileTheirFileIsMissing) {
 TEST_F(Tls, GivesAForkedChildItsOwnSession) {
     connection redis{url_for(server.tls())};
     auto held = px_lock{redis, "thing"}.acquire();
-    child_process child{[&] { EXPECT_TRUE(px_lock(redis, "thing").try_acquire().empty()); }};
+    const auto id = redis.command("CLIENT", "ID").integer();
+    child_process child{[&] { EXPECT_NE(redis.command("CLIENT", "ID").integer(), id); }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    EXPECT_EQ(redis.command("CLIENT", "ID").integer(), id);
     EXPECT_EQ(held.release(), release_result::released);
 }
 

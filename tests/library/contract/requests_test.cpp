@@ -25,6 +25,8 @@ TEST_P(Requests, RunEachPrimitiveInTheSelectedDatabase) {
     check(px_lock{redis, "px"});
     check(fenced_lock{redis, "fenced"});
     check(multi_lock{redis, {"first", "second"}});
+    check(fifo_lock{redis, "fifo"});
+    check(read_write_lock{redis, "shared"}.write());
     check(clock_semaphore{redis, "clock", 1});
     check(fair_semaphore{redis, "{fair}", 1});
     check(guarded_semaphore{redis, "{guarded}", 1});

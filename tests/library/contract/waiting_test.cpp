@@ -85,10 +85,12 @@ TEST_P(Waiting, ThreadIsWokenByAReleaseOrCommitOfItsConnection) {
         start_waiting(lazy);
         held = {};
         EXPECT_EQ(waits.back().wait_for(500ms), std::future_status::ready);
+        EXPECT_TRUE(waits.back().get());
         held = lazy.acquire();
         start_waiting(lazy);
         give_up(held);
         EXPECT_EQ(waits.back().wait_for(500ms), std::future_status::ready);
+        EXPECT_TRUE(waits.back().get());
     }
 }
 

@@ -63,9 +63,21 @@ TEST(Errc, IsTemporaryWheneverARetryMayHelp) {
     }
 }
 
-TEST(Errc, HasStableValueAndExactlyOneKind) {
-    EXPECT_EQ(static_cast<int>(errc::timeout), 5);
-    EXPECT_EQ(static_cast<int>(errc::unavailable), 33);
+TEST(Errc, KeepsItsOrderAndRange) {
+    using enum errc;
+    EXPECT_THAT(
+        every_code(),
+        ::testing::ElementsAreArray(
+            {invalid_argument, invalid_url,   connect_failed, tls_failed,    timeout,   connection_lost, protocol,
+             authentication,   no_permission, wrong_type,     out_of_memory, read_only, loading,         busy_script,
+             try_again,        cluster_down,  master_down,    no_replicas,   misconf,   moved,           ask,
+             no_script,        unblocked,     max_clients,    server,        stopped,   lease_lost,      forked,
+             unknown_master,   no_resources,  unavailable}));
+    EXPECT_EQ(static_cast<int>(timeout), 5);
+    EXPECT_EQ(static_cast<int>(unavailable), 33);
+}
+
+TEST(Errc, HasExactlyOneKind) {
     using enum error_kind;
     for (const auto reason : every_code()) {
         const auto code = make_error_code(reason);

@@ -34,8 +34,9 @@ TEST_F(Lockable, RenewsTheLockUntilTheEndOfTheScope) {
 TEST_F(Lockable, AdaptsEveryLock) {
     lockable naive{naive_lock{redis, "a"}}, timeout{timeout_lock{redis, "b"}}, fenced{fenced_lock{redis, "c"}};
     lockable multi{multi_lock{redis, {"d", "e"}}};
-    const std::scoped_lock held{naive, timeout, fenced, multi};
-    EXPECT_EQ(raw.keys("lock:?").size(), 5U);
+    lockable fifo{fifo_lock{redis, "f"}}, writer{read_write_lock{redis, "g"}.write()};
+    const std::scoped_lock held{naive, timeout, fenced, multi, fifo, writer};
+    EXPECT_EQ(raw.keys("lock:?").size(), 7U);
 }
 
 TEST_F(Lockable, DoesNotDeadlockInOppositeOrdersAmongThreads) {

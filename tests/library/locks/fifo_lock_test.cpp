@@ -102,6 +102,7 @@ TEST_F(FifoLock, KeepsThePlaceOfAWaiterThatRarelyPolls) {
     held.release();
     EXPECT_TRUE(rival.try_acquire().empty());
     EXPECT_EQ(wait.wait_for(1s), std::future_status::ready);
+    EXPECT_TRUE(wait.get());
     EXPECT_EQ(raw.calls("blpop"), 0);
 }
 
@@ -109,6 +110,7 @@ TEST_F(FifoLock, HandsOverPromptlyWithTheDocumentedPermissionsOrWithoutWakeUps) 
     held.release();
     for (const auto* const change : {"+eval", "-rpush", "-blpop"}) {
         SCOPED_TRACE(change);
+        const auto earlier_blocks = raw.calls("blpop");
         auto rules = documented_commands("fifo_lock");
         rules.insert(rules.end(), {"~lock:*", change});
         const acl_user user{server, "app", rules};
@@ -117,7 +119,7 @@ TEST_F(FifoLock, HandsOverPromptlyWithTheDocumentedPermissionsOrWithoutWakeUps) 
         EXPECT_TRUE(first.extend());
         EXPECT_EQ(first.release(), release_result::released);
         EXPECT_TRUE(promptly(wait));
-        EXPECT_GT(raw.calls("blpop"), 0);
+        EXPECT_EQ(raw.calls("blpop") > earlier_blocks, change == "+eval"sv);
     }
 }
 
