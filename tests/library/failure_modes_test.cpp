@@ -56,7 +56,7 @@ TEST_F(FailureMode, PxLockIsGrantedWhileAPausedHolderIsAboutToWrite) {
     EXPECT_TRUE(decided_to_write && next);
 }
 
-TEST_F(FailureMode, FencedLockLetsStorageRejectThatWrite) {
+TEST_F(FailureMode, FencedLockGivesThatHolderASmallerTokenThanTheNext) {
     const fenced_lock lock{redis, "thing"};
     const auto paused = lock.acquire();
     let_expire(10s);

@@ -211,7 +211,7 @@ TEST_F(Tls, SendsALargeRequestToAStalledServerDespiteSignals) {
 }
 
 // SIGPIPE would end this process, and a permanent error would end a wait.
-TEST_F(Tls, TreatsAConnectionThatBreaksAtAnyPointAsTemporary) {
+TEST_F(Tls, TreatsAConnectionThatBreaksWhileConnectingAsTemporary) {
     for (const auto how : {ending::reset, ending::close}) {
         for (const auto flow : {direction::to_server, direction::to_client}) {
             for (std::size_t bytes = 1; bytes < 420; bytes += 60) {
@@ -224,7 +224,7 @@ TEST_F(Tls, TreatsAConnectionThatBreaksAtAnyPointAsTemporary) {
     }
 }
 
-TEST_F(Tls, ReadsItsCertificatesAgainWhenItReconnects) {
+TEST_F(Tls, ReadsItsCertificatesAgainAfterAFailedHandshake) {
     const temporary_directory directory;
     const auto trusted = directory.path() / "ca.pem";
     const auto trust = [&](const std::filesystem::path& authority) {

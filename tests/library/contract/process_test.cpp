@@ -77,7 +77,7 @@ TEST_P(HostProcess, ReleasesAStaticGuardAtExit) {
     EXPECT_TRUE(proxy.wait_until_held(0ms));
 }
 
-TEST_P(HostProcess, GivesAForkedChildItsOwnConnectionDuringARequest) {
+TEST_P(HostProcess, MayForkDuringARequest) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
     const bool opens_its_contexts = kind.name == "owned"sv || kind.name == "factory"sv || kind.discovers();
     proxy.hold("PING");

@@ -120,7 +120,7 @@ TEST_F(ReadWriteLock, ReportsKeysOfTheWrongTypeAndLeavesThemAlone) {
     }
 }
 
-TEST_F(ReadWriteLock, GivesAReaderNeitherATokenNorACommit) {
+TEST_F(ReadWriteLock, GivesAReaderNeitherAFencingTokenNorACommit) {
     auto held = lock.read().acquire();
     EXPECT_EQ(held.fence(), std::nullopt);
     EXPECT_TRUE(fails_with(errc::invalid_argument, "read lock", [&] { return held.commit({{"INCR", "done"}}); }));
