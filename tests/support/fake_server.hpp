@@ -1,8 +1,8 @@
 // A fake Redis server whose replies are scripted by the test.
 //
-//     fake_server server{always("-NOSCRIPT No matching script.\r\n")};
+//     fake_server server{always_error("LOADING the dataset")};
 //     connection redis{server.url()};
-//     EXPECT_LE(server.commands(named("EVALSHA")), 2u);
+//     EXPECT_LE(server.commands(named("EVAL")), 2u);
 //
 // The responder runs in the server's thread, one command at a time.
 #pragma once
@@ -19,7 +19,6 @@ public:
     using tcp_proxy::connections_open;
     using tcp_proxy::connections_seen;
     using tcp_proxy::reply_with;
-    using tcp_proxy::tls_url;  // The server does not support TLS, so this URL is for testing failed handshakes.
     using tcp_proxy::url;
     using tcp_proxy::where;
 };

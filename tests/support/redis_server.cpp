@@ -56,11 +56,6 @@ std::string redis_server::url_as(std::string_view user, std::string_view passwor
     return "redis://" + percent_encoded(user) + ":" + percent_encoded(password) + "@" + tcp().text();
 }
 
-std::string redis_server::tls_url() const {
-    if (settings_.tls == nullptr) throw std::logic_error{"this redis_server has no TLS port"};
-    return "rediss://" + authority() + tls().text();
-}
-
 redis_value redis_server::command(const command_args& words) {
     const std::lock_guard lock{control_mutex_};
     try {

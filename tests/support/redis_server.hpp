@@ -30,7 +30,6 @@ public:
     // The URLs include the server's password, if it has one.
     [[nodiscard]] std::string url(int database = 0) const;  // redis://127.0.0.1:PORT[/DB]
     [[nodiscard]] std::string url_as(std::string_view user, std::string_view password) const;
-    [[nodiscard]] std::string tls_url() const;  // rediss://127.0.0.1:PORT
 
     // command() and checked_command() are thread-safe. They share a Unix socket, and reconnect as needed.
     redis_value command(const command_args& words);

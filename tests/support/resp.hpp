@@ -34,7 +34,7 @@ struct seen_command {
 // A predicate that selects commands. It runs on the proxy's thread, so it must not call the proxy.
 //
 //     proxy.hold("PEXPIRE");                     // Equivalent to named("PEXPIRE").
-//     proxy.hold(nth(2, named("SET|EVALSHA")));  // Selects the second match from now on.
+//     proxy.hold(nth(2, named("SET|EVAL")));  // Selects the second match from now on.
 class command_match {
 public:
     command_match(const char* name);                                   // NOLINT: implicit by design

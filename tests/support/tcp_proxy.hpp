@@ -53,7 +53,6 @@ public:
     ~tcp_proxy();
 
     [[nodiscard]] std::string url() const { return where_.url(); }
-    [[nodiscard]] std::string tls_url() const { return "rediss://" + where_.text(); }
     [[nodiscard]] address where() const { return where_; }
 
     // Removes all faults, delivers the data that they held back, and accepts connections again.

@@ -2,7 +2,7 @@
 //
 //     const tls_certificates certificates;  // Runs openssl, which takes about 50 ms.
 //     redis_server server{{.tls = &certificates}};
-//     connection redis{server.tls_url() + "?ca_file=" + certificates.ca().string()};
+//     connection redis{"rediss://" + server.tls().text() + "?ca_file=" + certificates.ca().string()};
 //
 // The server certificate is valid for localhost and 127.0.0.1.
 #pragma once

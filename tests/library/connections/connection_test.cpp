@@ -262,10 +262,10 @@ TEST_F(Connection, DoesNotRaiseSigpipe) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
-// The server closes the connection after the first megabyte, and so between two writes.
+// The server closes the connection when it reads the size of the value, and so between two writes.
 TEST_F(Connection, DoesNotRaiseSigpipeInTheMiddleOfARequest) {
     redis_server strict;
-    strict.checked_command({"CONFIG", "SET", "proto-max-bulk-len", "1048576"});  // It hangs up after the header.
+    strict.checked_command({"CONFIG", "SET", "proto-max-bulk-len", "1048576"});
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
         connection direct{options_for(strict.unix_socket())};

@@ -176,7 +176,7 @@ TEST_P(LongOutage, EndsTheReleaseOfARenewingGuard) {
             const px_lock lock{redis, name, {30 * timeout}};
             const auto held = std::make_shared<renewing_guard>(lock.acquire());
             const call attempt{"try_acquire", [=] { lock.try_acquire().abandon(); }};
-            std::vector calls(10, attempt);  // These last until the first renewal is due.
+            std::vector calls(10, attempt);  // On some threads, these last until a renewal is due.
             calls.push_back({"release", [=] { held->release(); }});
             return calls;
         };

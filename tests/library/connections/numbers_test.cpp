@@ -1,4 +1,4 @@
-// Numbers in commands and replies. The stage posix of tests/run-extended runs these with libc++.
+// Numbers in commands and replies. The stage libcxx of tests/run-extended runs these with libc++.
 #include <clocale>
 #include <cmath>
 

@@ -43,7 +43,7 @@ std::vector<scenario> scenarios() {
     return all;
 }
 
-// The rules of docs/locking.md.
+// The rules of "Retries" in docs/limits.md.
 bool is_expected_to_succeed(const scenario& each) {
     if (each.fault == event::short_stall) return true;
     if (!each.kind.can_reconnect) return false;
@@ -63,7 +63,7 @@ protected:
     Recovery() : connection_setup(GetParam().kind) {
         // Fills the pools, so that a retry does not get a new connection by luck.
         proxy.delay_replies(20ms, "PING");
-        run_on_threads(8, [&] { redis.connect(); });
+        run_on_threads(contract_pool_size, [&] { redis.connect(); });
         proxy.pass();
         primitive.acquire().release();
     }
@@ -167,7 +167,7 @@ protected:
         }
         const px_lock other{redis, "other"};
         const bool has_stale_contexts = kind.name == "pool"sv && GetParam().fault == event::silent_drop;
-        for (int i = 0; has_stale_contexts && i < 8; ++i)
+        for (int i = 0; has_stale_contexts && i < contract_pool_size; ++i)
             static_cast<void>(thrown_by([&] { redis.connect(); }));
         EXPECT_FALSE(other.try_acquire().empty());
     }

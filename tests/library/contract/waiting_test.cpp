@@ -148,8 +148,8 @@ TEST_P(Waiting, ParkedThreadsEndAtAPermanentError) {
         EXPECT_TRUE(fails_with(errc::no_permission, [&] { return each.get(); }));
 }
 
-// The table of blocking times allows two requests that time out after the deadline, and redis-plus-plus adds a login.
-// It does not limit the wait for a context, so the first thread must not poll.
+// "Calls during an outage" in docs/limits.md allows two timeouts after the deadline, and redis-plus-plus adds a login.
+// Waiting for a context would add more, so the first thread must not poll.
 TEST_P(WaitingWithReconnect, ParkedThreadThrowsSoonAfterItsDeadlineIfRedisIsSilent) {
     const auto lazy = rarely_polled("thing");
     start_waiting(lazy);

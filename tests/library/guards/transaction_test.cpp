@@ -31,7 +31,7 @@ struct with_two_keys {
 template <class Holder>
 class GuardTransaction : public redis_fixture {
 protected:
-    // The first transaction opens the connection and loads the script.
+    // The tests count only the commands that follow a first transaction.
     GuardTransaction() {
         transaction({{"PING"}});
         proxy.forget_commands();
@@ -64,7 +64,7 @@ TYPED_TEST(GuardTransaction, CommitsOnceAndReleases) {
     EXPECT_EQ(this->held.release(), release_result::not_held);
     EXPECT_THROW(this->commit(), lease_lost);
     EXPECT_EQ(this->proxy.commands(transaction_call()), 1U);
-    EXPECT_EQ(this->proxy.commands(named("EVAL|EVALSHA")), 1U);
+    EXPECT_EQ(this->proxy.commands(named("EVAL")), 1U);
     this->held = {};
     EXPECT_THROW(this->commit(), lease_lost);
 }

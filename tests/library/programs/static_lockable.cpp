@@ -1,4 +1,4 @@
-// Checks that a static lockable survives exit() although a worker has created it. This is a program of its own, because
+// Checks that exit() is detected although a worker has created the lockable. This is a program of its own, because
 // its main thread must not have created any adapter.
 #include <cstdlib>
 #include <thread>
