@@ -13,8 +13,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// The keys of several px_locks, which one script takes either all or not at all. A waiter holds none of them,
-/// so clients cannot deadlock, whatever the order of their names.
+/// A lock on several names, which one script takes either all or not at all. A waiter holds none of them, so clients
+/// cannot deadlock, whatever the order of their names.
 ///
 /// @code
 /// const tranca::multi_lock accounts{connection, {"alice", "bob"}, {10s}};

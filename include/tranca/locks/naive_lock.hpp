@@ -12,7 +12,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
+/// A lock that is a single SETNX, and never expires. Whoever creates the key holds the lock until they delete it. This
+/// is stage 1 of the tutorial.
 ///
 /// The guard releases with the script `check_and_delete` in detail/protocol/lock_scripts.hpp, which deletes the key
 /// only if it still contains the guard's owner token. There is no TTL to extend, so guard::extend() only checks that

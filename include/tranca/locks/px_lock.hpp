@@ -13,8 +13,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the first stage that is fit for production,
-/// and it can share a key with any other client that follows the same pattern.
+/// An exclusive lock with a TTL, acquired with one atomic SET NX PX. It can share a key with any other client that
+/// follows the same pattern. This is stage 3 of the tutorial, and the first that is fit for production.
 ///
 /// @code
 /// const tranca::px_lock invoices{connection, "invoices", {30s}};

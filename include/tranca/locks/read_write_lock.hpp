@@ -44,8 +44,8 @@ private:
     }
 };
 
-/// Admits either any number of readers or one writer, in the FIFO order of a fifo_lock. A reader enters if no writer
-/// holds the lock or waits ahead of it, so neither side starves.
+/// A lock that admits either any number of readers or one writer, in the FIFO order of a fifo_lock. A reader enters if
+/// no writer holds the lock or waits ahead of it, so neither side starves.
 ///
 /// @code
 /// const tranca::read_write_lock prices{connection, "prices"};

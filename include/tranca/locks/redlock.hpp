@@ -20,10 +20,10 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// A px_lock on each master of a quorum, which is held while a majority has it. One server can forget a lock in a
-/// failover, whereas this lock can be acquired while any minority is down, silent or slow. A lock that was won on a
-/// bare majority cannot be renewed once one of those masters fails, unless an earlier renewal has set the key
-/// elsewhere.
+/// A lock on several independent masters, which is held while a majority of that quorum has its key. One server can
+/// forget a lock in a failover, whereas this lock can be acquired while any minority is down, silent or slow. A lock
+/// that was won on a bare majority cannot be renewed once one of those masters fails, unless an earlier renewal has set
+/// the key elsewhere.
 ///
 /// The lock is busy if a majority answers without granting it, and it is an error if no majority answers. Its guards
 /// reject commit() and transaction(). Extend a detached token while at least a tenth of its TTL is left, because that

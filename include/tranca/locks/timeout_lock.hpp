@@ -12,7 +12,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
+/// A lock that uses SETNX and then PEXPIRE, so that it expires if its holder crashes. This is stage 2 of the tutorial.
 ///
 /// The guard releases with the script `check_and_delete` and extends with `check_and_expire`, both in
 /// detail/protocol/lock_scripts.hpp. They run DEL or PEXPIRE only if the key still contains the guard's owner token.

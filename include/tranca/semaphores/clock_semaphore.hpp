@@ -13,8 +13,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
-/// clock, and has a permit if it ranks among the first `limit`.
+/// A counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own clock, and
+/// has a permit if it ranks among the first `limit`. This is stage 4 of the tutorial.
 ///
 /// The guard releases with `remove_permit`, which removes its owner token from the set. It extends with
 /// `refresh_permit`, which updates the timestamp unless the permit has expired. Both scripts are in

@@ -14,8 +14,8 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
-/// they need to agree only to within semaphore_options::margin.
+/// A counting semaphore that ranks its clients by a counter on the server. Their clocks only expire permits, so they
+/// need to agree only to within semaphore_options::margin. This is stage 5 of the tutorial.
 ///
 /// The guard releases with `remove_permit`, which removes its owner token from both sorted sets. It extends with
 /// `refresh_permit`, which updates the timestamp and keeps the rank. Both scripts are in

@@ -16,10 +16,10 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
-/// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the
-/// lock. A very short try_acquire_for() may give up on that lock although permits are free, whereas try_acquire() waits
-/// for it.
+/// A counting semaphore that runs each attempt of a fair_semaphore under a px_lock, so that no client can overtake
+/// another. This is stage 6 of the tutorial. An acquire takes five round trips. The first checks whether the semaphore
+/// is full, so that waiters do not take the lock. A very short try_acquire_for() may give up on that lock although
+/// permits are free, whereas try_acquire() waits for it.
 ///
 /// @code
 /// const tranca::guarded_semaphore calls{connection, "api-calls", 5};
