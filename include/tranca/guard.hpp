@@ -116,6 +116,7 @@ public:
 
     /// Runs commands atomically, and only if Redis still has this guard's lock. Unlike `if (held)` followed by a write,
     /// this is safe however long the process is paused. Takes one round trip, and never applies a command twice.
+    /// Through a function or redis-plus-plus, a GET goes first if the connection has been idle for 100 ms.
     ///
     /// The commands run in a Lua script, which stops at the first error and does not undo the earlier commands. In a
     /// Cluster or behind a sharding proxy, all keys must have the lock's hash tag. docs/transactions.md has the
@@ -150,8 +151,9 @@ public:
     /// @throws error as transaction() does. The destructor then releases the lock if necessary.
     reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
 
-    /// Releases the lock in one round trip. If Redis does not answer, this typically gives up after two timeouts, but
-    /// can take about ten on a connection that threads share. The guard is false afterwards, whatever the outcome.
+    /// Releases the lock in one round trip. If Redis does not answer, this typically gives up after one or two
+    /// timeouts, but can take about ten on a connection that threads share. DNS, TLS and failovers add to that, as
+    /// "Calls during an outage" in docs/limits.md explains. The guard is false afterwards, whatever the outcome.
     ///
     /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock
     ///     operation, the next call or the destructor tries again. The result is also unknown if a retry finds the lock
