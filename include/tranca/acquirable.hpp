@@ -45,7 +45,7 @@ public:
     /// Use it for diagnosis, and never to decide whether to proceed, because the answer may already be outdated.
     /// Passing the token to release() frees a stuck lock, but does not stop its holder.
     struct holder_info {
-        std::string owner_token;                ///< The value of the key, which ends in a host name and process ID.
+        std::string owner_token;                ///< The holder's guard::owner_token(), with its host and process ID.
         std::optional<milliseconds> remaining;  ///< The rest of the TTL, or std::nullopt if the key has none.
     };
 
@@ -117,7 +117,7 @@ public:
     ///
     /// @param token The result of guard::detach(). A stale, empty or foreign token changes nothing.
     /// @return true on success, or false if the token does not hold the lock.
-    /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
+    /// @throws error if Redis is unavailable. The current lease stays valid, unless the request has shortened it.
     [[nodiscard]] bool extend(const std::string& token) const {
         if (token.empty()) return false;
         const auto lease_end = store_->extend(token, std::nullopt);

@@ -48,8 +48,8 @@ class server_store;
 /// A connection is a handle. Its copies, locks and guards share one pool, whose contexts close with the last of them.
 /// Whatever an adapter or a factory refers to must outlive them all.
 ///
-/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation.
-/// Destroying it sends nothing.
+/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation on
+/// the same shard. Destroying it sends nothing.
 ///
 /// Threads may share a connection, unless its adapter is single-threaded. They wait in FIFO order for an owned or
 /// borrowed context, whereas the application's pool or client has its own order.

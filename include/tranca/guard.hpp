@@ -74,7 +74,7 @@ public:
     }
 
     /// Returns the string that identifies this holder in Redis, which consists of random digits, the host name and the
-    /// process ID. The guard must not be empty.
+    /// process ID. An atomic_semaphore appends its limit. The guard must not be empty.
     [[nodiscard]] const std::string& owner_token() const& noexcept { return lease_.owner; }
 
     /// Deprecated because a temporary guard releases its lock at the end of the statement. Use detach() instead.

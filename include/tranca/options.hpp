@@ -43,7 +43,7 @@ struct connection_options {
 
     timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS, and again for TLS.
     timespan command_timeout{default_timeout};  ///< The timeout for a round trip, and for the wait for a free context.
-    int max_connections = 16;                   ///< The number of contexts that concurrent requests may open.
+    int max_connections = 16;                   ///< The number of contexts that requests may open to each server.
     std::optional<tls_options> tls{};           ///< Enables TLS, which needs hiredis_ssl and OpenSSL.
 
     std::vector<server_address> cluster{};    ///< Some nodes of a Cluster, which replace host and port.
