@@ -76,9 +76,11 @@ public:
     /// @throws error with errc::invalid_argument for a null pointer or NaN.
     arguments(std::initializer_list<detail::argument> words);
 
+    /// Copies the strings from `first` to `last`.
     template <class Iterator, class = detail::if_iterator_over<Iterator, std::string_view>>
     arguments(Iterator first, Iterator last) : vector(first, last) {}
 
+    /// Copies a container of strings.
     template <class Range, class = detail::if_range_of<Range, std::string_view>>
     arguments(const Range& words) : arguments(std::begin(words), std::end(words)) {}
 };
