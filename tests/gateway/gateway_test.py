@@ -147,8 +147,12 @@ class Gateway(unittest.IsolatedAsyncioTestCase):
 
     async def test_ends_a_call_that_outlasts_its_permit(self):
         gateway = await self.start_gateway(seconds=1)
-        # On a busy machine, the permit may expire even before the call begins.
-        self.assertIn(await get(gateway.port, "/slow"), (502, 503, 429))
+        for _ in range(10):  # On a busy machine, the permit may expire even before the call begins.
+            status = await get(gateway.port, "/slow")
+            if self.active_calls() > 0:
+                break
+        self.assertGreater(self.active_calls(), 0)
+        self.assertEqual(status, 502)
 
 
 if __name__ == "__main__":

@@ -21,6 +21,7 @@ using primitive_list = std::vector<std::shared_ptr<acquirable>>;
 [[nodiscard]] primitive_list all_primitives(connection& redis, const std::string& tag) {
     auto all = single_key_primitives(redis, tag);
     all.push_back(std::make_shared<fenced_lock>(redis, tag + "fenced"));
+    all.push_back(std::make_shared<fifo_lock>(redis, tag + "fifo"));
     all.push_back(std::make_shared<multi_lock>(redis, std::vector{tag + "first", tag + "second"}));
     all.push_back(std::make_shared<fair_semaphore>(redis, tag + "fair", 1));
     all.push_back(std::make_shared<guarded_semaphore>(redis, tag + "guarded", 1));
