@@ -142,6 +142,8 @@ TEST_F(LockingLoop, FinishesACommitThatHasLostARaceWithATimer) {
     EXPECT_EQ(winner.get().index(), 1U);
     EXPECT_EQ(raw.get("count"), "1");
 }
+#else
+TEST_F(LockingLoop, FinishesACommitThatHasLostARaceWithATimer) { GTEST_SKIP() << "missing tool: Asio 1.19"; }
 #endif
 
 }  // namespace

@@ -1,7 +1,8 @@
 # The tests in contract use C++17 and the header-only form of the library, and the others use the compiled one.
 set_source_files_properties(connections/long_outage_test.cpp contract/recovery_test.cpp PROPERTIES TRANCA_SHARDS 3)
-tranca_add_tests(library_test *.cpp locks/*.cpp semaphores/*.cpp guards/*.cpp connections/*.cpp errors_and_events/*.cpp
-                 BY_FILE)
+file(GLOB_RECURSE library_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.cpp)
+list(FILTER library_sources EXCLUDE REGEX "^(contract|libc)/")
+tranca_add_tests(library_test ${library_sources} BY_FILE)
 tranca_add_tests(contract_test contract/*.cpp CXX17 HEADER_ONLY BY_FILE)
 
 # The library is also tested on machines without fmt, which only tranca/fmt.hpp and the examples need.

@@ -11,4 +11,6 @@ if(TARGET tranca_locking_loop)
   tranca_add_check(locking_loop_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" locking_loop_mistakes.cpp
                    "${CMAKE_CXX_COMPILER}" -std=c++20 -DASIO_HAS_CO_AWAIT -DASIO_HAS_STD_COROUTINE
                    "-I${PROJECT_SOURCE_DIR}/examples/gateway" "-I${TRANCA_ASIO_INCLUDE_DIR}")
+else()
+  tranca_add_skipped(locking_loop_mistakes "libasio-dev or fmt")
 endif()

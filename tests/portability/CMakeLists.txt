@@ -1,8 +1,8 @@
 # An emulator is slow and has no virtual clock, so it runs only the library's tests that do not depend on real time.
 if(CMAKE_CROSSCOMPILING AND COMMAND tranca_add_tests)
   set(sources
-      connections/commands connections/numbers connections/recovery_policy connections/reply connections/url
-      errors_and_events/error errors_and_events/fmt locks/key locks/queue_policy locks/time)
+      connections/commands connections/epoch_policy connections/numbers connections/recovery_policy connections/reply
+      connections/url errors_and_events/error errors_and_events/fmt locks/key locks/queue_policy locks/time)
   list(TRANSFORM sources PREPEND "${PROJECT_SOURCE_DIR}/tests/library/")
   list(TRANSFORM sources APPEND _test.cpp)
   tranca_add_tests(emulated_test ${sources})
