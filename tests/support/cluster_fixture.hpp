@@ -2,7 +2,7 @@
 // healthy, empty state before each test.
 //
 //     using ClusterSlots = cluster_fixture;
-//     TEST_F(ClusterSlots, AreFound) { const px_lock lock{redis, name_at(1)}; ... }
+//     TEST_F(ClusterSlots, AreFound) { const px_lock lock{connection{url}, name_at(1)}; ... }
 #pragma once
 
 #include "support/cluster_set.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
 // The includes and using-declarations that all tests need. This header is precompiled together with gmock
-// and is implicitly included in each test file. It must be valid C++17, and must not include the library.
+// and is implicitly included in each test file. It must be valid C++17, and includes only error.hpp of the library.
 
 #include <algorithm>
 #include <array>

@@ -159,10 +159,10 @@ fault paused(redis_server& server, std::chrono::milliseconds span, paused_comman
     return fault{[&server] { server.checked_command({"CLIENT", "UNPAUSE"}); }};
 }
 
-std::int64_t kill_connections(redis_server& server, std::string_view name) {
+std::int64_t kill_connections(redis_server& server) {
     std::int64_t count = 0;
     for (const auto& line : server.checked_command({"CLIENT", "LIST"}).lines())
-        if (name.empty() ? field(line, "name") != raw_options{}.name : field(line, "name") == name)
+        if (field(line, "name") != raw_options{}.name)
             count += server.checked_command({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
     return count;
 }

@@ -61,8 +61,8 @@ void flush_scripts(redis_server& server);  // The next EVALSHA fails with -NOSCR
 enum class paused_commands { writes, all };
 fault too_many_clients(redis_server& server);  // Lowers maxclients to the number of open connections.
 fault paused(redis_server& server, std::chrono::milliseconds span, paused_commands which = paused_commands::writes);
-// Kills the connections with this name, or by default all except those of a raw_client, and returns their number.
-std::int64_t kill_connections(redis_server& server, std::string_view name = {});
+// Kills all connections except those of a raw_client, and returns their number.
+std::int64_t kill_connections(redis_server& server);
 
 // Keys.
 void make_wrong_type(redis_server& server, const std::string& key);  // Replaces the key with a list.

@@ -30,9 +30,6 @@ public:
     [[nodiscard]] std::optional<std::string> enter(std::size_t holder, const held_lock& held);
     void leave(std::size_t holder) { holds_.erase(holder); }
 
-    [[nodiscard]] bool contains(std::size_t holder) const { return holds_.count(holder) != 0; }
-    [[nodiscard]] std::size_t size() const { return holds_.size(); }
-
 private:
     [[nodiscard]] std::optional<std::string> conflict_on(const std::string& name, const held_lock& held) const;
 

@@ -217,7 +217,6 @@ std::int64_t raw_client::del(std::string_view key) { return checked_command({"DE
 std::int64_t raw_client::exists(std::string_view key) { return checked_command({"EXISTS", std::string{key}}).integer; }
 std::int64_t raw_client::pttl(std::string_view key) { return checked_command({"PTTL", std::string{key}}).integer; }
 void raw_client::flush() { checked_command({"FLUSHALL"}); }
-std::int64_t raw_client::id() { return checked_command({"CLIENT", "ID"}).integer; }
 
 std::vector<std::string> raw_client::keys(std::string_view pattern) {
     std::vector<std::string> result;
@@ -230,13 +229,6 @@ std::vector<std::string> raw_client::keys(std::string_view pattern) {
 std::string raw_client::info(std::string_view field) { return checked_command({"INFO", "ALL"}).field(field); }
 
 std::int64_t raw_client::calls(std::string_view command) { return calls_of(info("cmdstat_" + std::string{command})); }
-
-std::int64_t raw_client::calls() {
-    std::int64_t sum = 0;
-    for (const auto& line : checked_command({"INFO", "COMMANDSTATS"}).lines())
-        sum += calls_of(line);
-    return sum;
-}
 
 std::ostream& operator<<(std::ostream& out, const redis_value& value) {
     switch (value.kind) {

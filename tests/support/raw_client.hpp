@@ -104,9 +104,6 @@ public:
 
     std::string info(std::string_view field);      // Returns a field of INFO ALL, or "" if it is absent.
     std::int64_t calls(std::string_view command);  // Takes a name from INFO COMMANDSTATS, such as "client|unblock".
-    std::int64_t calls();                          // Counts the calls of all commands, including the test's own.
-
-    std::int64_t id();  // CLIENT ID
 
 private:
     class session;

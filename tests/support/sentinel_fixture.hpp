@@ -2,7 +2,7 @@
 // restored to a healthy, empty state before each test.
 //
 //     using Failover = sentinel_fixture;
-//     TEST_F(Failover, IsFollowed) { px_lock lock{redis, "thing"}; ... set.master().sigkill(); ... }
+//     TEST_F(Failover, IsFollowed) { px_lock lock{connection{url}, "thing"}; ... set.master().sigkill(); ... }
 #pragma once
 
 #include "support/sentinel_set.hpp"

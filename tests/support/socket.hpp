@@ -74,7 +74,7 @@ void close_with_reset(unique_fd& fd);  // Sends RST and discards unsent data. A 
 // A listener on which connect() hangs.
 //
 //     const full_listener nobody;
-//     EXPECT_THROW(connection{nobody.url() + "?connect_timeout=100ms"}, error);
+//     EXPECT_THROW(connection{nobody.url() + "?connect_timeout=100ms"}.connect(), error);
 //
 // The listener never accepts and its backlog is full, so the kernel drops further connection attempts.
 class full_listener {
