@@ -6,7 +6,7 @@ import random
 import statistics
 
 BASELINE = "raw_hiredis"
-MAX_SPREAD = 0.15  # A result with a wider interval is marked as unreliable.
+MAX_SPREAD = 0.15  # A result with a wider interval is marked as varying between runs.
 
 
 def trimmed_mean(values):
@@ -103,5 +103,5 @@ def origin(context):
 
 
 def marked(text, measurements, relative_spread=0):
-    is_unreliable = any(metrics.is_disturbed for metrics in measurements) or relative_spread > MAX_SPREAD
-    return text + (" *" if is_unreliable else "")
+    varies = any(metrics.is_disturbed for metrics in measurements) or relative_spread > MAX_SPREAD
+    return text + (" *" if varies else "")
