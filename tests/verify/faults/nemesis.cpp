@@ -17,7 +17,7 @@ using testing::direction;
 using testing::named;
 
 // The commands that acquire, extend or release a lock.
-constexpr const char* requests = "SET|EVAL|EVALSHA";
+constexpr const char* requests = "SET|EVAL";
 
 // Holds back all traffic in one direction, and then either cuts the connections or delivers it late.
 void lose(test_environment& env, direction flow) {
@@ -132,7 +132,6 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"fill_memory", for_100ms<testing::out_of_memory>},
     {"demote_server", for_100ms<testing::demoted>},
     {"move_slot", move_slot},
-    {"flush_scripts", [](test_environment& env) { testing::flush_scripts(env.server()); }},
     {"close_connections", [](test_environment& env) { testing::kill_connections(env.server()); }},
     // Data loss, which takes the lock from its holder.
     {"flush_all", [](test_environment& env) { testing::run_slowly(env.server(), {"FLUSHALL"}); }},

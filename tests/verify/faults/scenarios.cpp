@@ -19,8 +19,8 @@ constexpr auto ticket_lifetime = 1'500ms;  // for which a waiter that has died o
 
 const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
                               "lose_replies", "swallow_reply", "hold_request"};
-const names server_faults{"flush_scripts", "fill_memory",       "pause_server", "demote_server",
-                          "busy_server",   "close_connections", "freeze_server"};
+const names server_faults{"fill_memory", "pause_server",      "demote_server",
+                          "busy_server", "close_connections", "freeze_server"};
 
 // A paused client may be granted a free lock and keep it for a whole lease. Connection and server faults add one or two
 // command timeouts.
@@ -362,7 +362,7 @@ std::vector<scenario> make_scenarios() {
     restarted.environment.on_disk = true;
     restarted.pause = 300ms;
     add(make_sparse("fenced"));
-    add(make_brief("fenced", "brief", {"kill_client", "flush_scripts"}));
+    add(make_brief("fenced", "brief", {"kill_client"}));
     add(make_brief("fenced", "brief_links", {"swallow_reply", "cut_links"})).by.resends = true;
     add_fifo(table, "fifo");
     add_fifo(table, "read_write");

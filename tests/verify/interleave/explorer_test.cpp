@@ -22,9 +22,9 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
     EXPECT_EQ(count(2, false), 6u);   // 4! / (2! 2!)
     EXPECT_EQ(count(3, false), 90u);  // 6! / (2! 2! 2!)
     EXPECT_EQ(count(3, true), 15u);
-    EXPECT_EQ(count(1, false, {{action::crash}}), 2u);         // never, or after the first of two steps
-    EXPECT_EQ(count(1, false, {{action::script_flush}}), 2u);  // never, or between the two
-    EXPECT_EQ(count(1, false, {{action::script_flush}, 0}), 1u);
+    EXPECT_EQ(count(1, false, {{action::crash}}), 2u);  // never, or after the first of two steps
+    EXPECT_EQ(count(1, false, {{action::pause}}), 2u);  // never, or between the two
+    EXPECT_EQ(count(1, false, {{action::pause}, 0}), 1u);
 }
 
 TEST_F(Explorer, FindsAFencingTokenIssuedBeforeTheLock) {

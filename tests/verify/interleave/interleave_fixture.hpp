@@ -64,7 +64,7 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
 
 [[nodiscard]] inline fault_budget any_faults(int count) {
     fault_budget result{.count = count};
-    for (auto kind = static_cast<int>(action::lost_reply); kind <= static_cast<int>(action::script_flush); ++kind)
+    for (auto kind = static_cast<int>(action::lost_reply); kind <= static_cast<int>(action::expiry); ++kind)
         result.kinds.push_back(static_cast<action>(kind));
     return result;
 }

@@ -104,7 +104,7 @@ TEST_F(InterleavedPrimitive, FairSemaphoreAdmitsTooManyIfClientsRaceForTheLastPe
 
 TEST_F(InterleavedPrimitive, GuardedSemaphoreKeepsItsLimitEvenIfItsHelperLockExpires) {
     expect_no_violation(semaphore_scenario("guarded_semaphore", times(3, try_guarded_semaphore)));
-    const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
+    const fault_budget no_pauses{{action::crash, action::lost_reply}};
     expect_no_violation(semaphore_scenario("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
     expect_no_violation(
         semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}));

@@ -1,7 +1,7 @@
 // A scenario describes what the clients do, which faults can occur and which invariants must hold.
 //
-//     scenario two{.name = "px_lock", .clients = {try_px_lock, try_px_lock}, .symmetric = true, .locks =
-//     {"lock:thing"}}; const auto result = explore(server, two);
+//     scenario two{.name = "px_lock", .clients = {try_px_lock, try_px_lock}, .locks = {"lock:thing"}};
+//     const auto result = explore(server, two);
 #pragma once
 
 #include "support/raw_client.hpp"
@@ -24,11 +24,10 @@ enum class action {
     stop,          // A?   a waiter gets a stop request
     crash,         // A!
 
-    timer,         // t    time passes until the first waiter wants to retry
-    pause,         // p    1.5 seconds pass
-    expiry,        // x    time passes until the first lease ends
-    script_flush,  // f    SCRIPT FLUSH
-    eviction,      // e    the first key of scenario::locks is deleted; not a part of any_faults()
+    timer,     // t    time passes until the first waiter wants to retry
+    pause,     // p    1.5 seconds pass
+    expiry,    // x    time passes until the first lease ends
+    eviction,  // e    the first key of scenario::locks is deleted; not a part of any_faults()
 };
 
 // The kinds of fault that can occur, and the maximum number of faults per schedule.

@@ -6,7 +6,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::string_view symbols = " @~^<>?!tpxfe";  // in the order of `action`
+constexpr std::string_view symbols = " @~^<>?!tpxe";  // in the order of `action`
 
 constexpr std::size_t longest_schedule = 200;  // a schedule with more steps counts as a livelock
 
@@ -139,10 +139,6 @@ void scheduler::perform(const choice& next) {
     case action::timer: return pass_time(time_until_first_timer(), "a timer fires");
     case action::pause: return pass_time(1'500ms, "1.5 seconds");
     case action::expiry: return pass_time(time_until_first_expiry(), "a lease expires");
-    case action::script_flush:
-        if (shared_.picture) shared_.picture->add_remark("SCRIPT FLUSH");
-        shared_.raw.checked_command({"SCRIPT", "FLUSH"});
-        return;
     case action::eviction:
         if (shared_.picture) shared_.picture->add_remark("THE LOCK IS EVICTED");
         outcome_.is_redundant = shared_.raw.del(setup_.locks.front()) == 0;
