@@ -25,6 +25,7 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
     EXPECT_EQ(count(1, false, {{action::crash}}), 2u);  // never, or after the first of two steps
     EXPECT_EQ(count(1, false, {{action::pause}}), 2u);  // never, or between the two
     EXPECT_EQ(count(1, false, {{action::pause}, 0}), 1u);
+    EXPECT_EQ(count(1, false, {{action::stop}}), 1u);  // the client has no stop token
 }
 
 TEST_F(Explorer, FindsAFencingTokenIssuedBeforeTheLock) {

@@ -20,7 +20,7 @@ void worker::reset() {
     stop_ = std::stop_source{};
     tokens_.clear();
     late_request_.reset();
-    has_begun_ = leaves_with_next_request_ = false;
+    has_begun_ = has_stop_token_ = leaves_with_next_request_ = false;
     request_count_ = fault_count_ = 0;
 }
 
@@ -36,6 +36,11 @@ void worker::run(const body& work) {
         shared_.holders.report(std::string{"an exception: "} + failure.what());
     }
     shared_.holders.leave(number_);
+}
+
+std::stop_token worker::stop() {
+    has_stop_token_ = true;
+    return stop_.get_token();
 }
 
 void worker::note(const std::string& text) {
@@ -94,7 +99,7 @@ bool worker::can(action next) const {
     if (next == action::old_request) return late_request_.has_value();
     if (!is_alive()) return false;
     const bool is_sending = !has_begun_ || (gate_.has_request() && !late_reply_);
-    const bool is_waiter = has_begun() && !leaves_with_next_request_;
+    const bool is_waiter = has_stop_token_ && !leaves_with_next_request_;
     switch (next) {
     case action::step: return is_sending || late_reply_ || virtual_now() >= wakes_at();
     case action::lost_reply:

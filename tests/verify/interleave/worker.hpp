@@ -37,8 +37,8 @@ public:
     // Called by the client code of a scenario.
     tranca::connection& redis() { return redis_; }
     testing::raw_client& raw() { return shared_.raw; }  // bypasses the gate, so a command is not a step
-    [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
-    void note(const std::string& text);  // adds a line to the diagram
+    [[nodiscard]] std::stop_token stop();               // makes the client a waiter, which can get a stop request
+    void note(const std::string& text);                 // adds a line to the diagram
     void record_busy();
     void gives_up();  // a violation unless a stop was requested
 
@@ -95,6 +95,7 @@ private:
     std::optional<std::pair<gate::client_request, std::string>> late_reply_;
     std::optional<gate::client_request> late_request_;
     clock::time_point valid_until_{};
+    bool has_stop_token_ = false;
     bool leaves_with_next_request_ = false;
     int request_count_ = 0;
     int fault_count_ = 0;     // requests and replies that were lost or delayed
