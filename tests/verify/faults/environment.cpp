@@ -110,6 +110,11 @@ milliseconds test_environment::between(milliseconds min, milliseconds max) {
     return min + milliseconds{below(static_cast<std::size_t>((max - min).count()) + 1)};
 }
 
+std::vector<std::string> test_environment::shuffled(std::vector<std::string> names) {
+    std::ranges::shuffle(names, random_);
+    return names;
+}
+
 std::vector<redis_server*> test_environment::all_servers() {
     if (pair_) return {&pair_->master(), &pair_->replica()};
     std::vector<redis_server*> result;

@@ -64,6 +64,7 @@ public:
 
     [[nodiscard]] instant begun() const { return begun_; }
     [[nodiscard]] milliseconds between(milliseconds min, milliseconds max);
+    [[nodiscard]] std::vector<std::string> shuffled(std::vector<std::string> names);
 
     /// Returns the settings for a new client, with its own seed and history file.
     [[nodiscard]] workload_settings next_client_settings(std::size_t number);

@@ -94,6 +94,21 @@ struct result {
     std::filesystem::path history_file{};
 };
 
+// A short run has time for only a few faults, so random choices alone would leave out some kinds. Each kind therefore
+// comes once at first, even if that takes until after `end`.
+void inject_faults(test_environment& running, const scenario& spec, const testing::deadline& end) {
+    const auto pause = [&] { std::this_thread::sleep_for(running.between(spec.pause / 6, spec.pause)); };
+    pause();
+    for (const auto& fault : running.shuffled(spec.faults)) {
+        running.inject(fault);
+        pause();
+    }
+    while (!end.expired()) {
+        running.inject(spec.faults[running.below(spec.faults.size())]);
+        pause();
+    }
+}
+
 history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time, instant& begun) {
     test_environment running{spec.environment, seed};
     begun = running.begun();
@@ -103,13 +118,8 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
     }
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
-    // At least one fault is injected, even if the machine stalls until the time is up.
-    for (bool is_first = true; is_first || !end.expired(); is_first = false) {
-        const auto pause = running.between(spec.pause / 6, spec.pause);
-        std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.remaining()));
-        if ((is_first || !end.expired()) && !spec.faults.empty())
-            running.inject(spec.faults[running.below(spec.faults.size())]);
-    }
+    if (spec.faults.empty()) std::this_thread::sleep_for(end.remaining());
+    else inject_faults(running, spec, end);
     std::this_thread::sleep_for(spec.cool_down);
     return running.end();
 }
