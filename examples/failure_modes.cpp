@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <functional>
 #include <future>
@@ -35,6 +37,19 @@
 using namespace std::chrono_literals;
 using namespace tranca;
 using std::chrono::system_clock;
+
+// How far the wall clock of this process is ahead. The servers keep the right time.
+static std::atomic<std::chrono::seconds> wall_clock_lead{0s};
+
+// Replaces the function of the C library that system_clock calls, because setting the real clock would affect the
+// whole machine.
+[[gnu::visibility("default")]] int skewed_clock_gettime(clockid_t which, std::timespec* time) __asm__("clock_gettime");
+
+int skewed_clock_gettime(clockid_t which, std::timespec* time) {
+    if (::syscall(SYS_clock_gettime, which, time) != 0) return -1;
+    if (which == CLOCK_REALTIME) time->tv_sec += wall_clock_lead.load().count();
+    return 0;
+}
 
 namespace {
 
@@ -337,18 +352,19 @@ std::string count_holders(bool a, bool b) {
 
 // Both clocks stand still, so a busy machine cannot change their difference.
 template <class Semaphore>
-std::string skewed_clock(connection& redis, std::chrono::milliseconds skew) {
+std::string slow_clock(connection& redis) {
     const auto now = system_clock::now();
     const auto a = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now; }}}.try_acquire();
-    const auto b = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now + skew; }}}.try_acquire();
+    const auto b = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now - 10ms; }}}.try_acquire();
     return count_holders(!!a, !!b);
 }
 
-// An atomic_semaphore reads only the clock of the server.
-std::string server_clock(connection& redis) {
-    const atomic_semaphore permits{redis, "demo", 1, {long_ttl}};
+// An atomic_semaphore has no option for a clock, so the clock of the whole process is fast while B tries.
+std::string fast_clock(const acquirable& permits) {
     const auto a = permits.try_acquire();
+    wall_clock_lead = std::chrono::ceil<std::chrono::seconds>(2 * long_ttl);
     const auto b = permits.try_acquire();
+    wall_clock_lead = 0s;
     return count_holders(!!a, !!b);
 }
 
@@ -471,8 +487,8 @@ int main() try {
     show("fifo_lock", reacquire_at_once<fifo_lock>(server));
 
     fmt::print("A holds the only permit. B tries with a clock that is 10 ms slow.\n");
-    show("clock_semaphore", skewed_clock<clock_semaphore>(redis, -10ms));
-    show("fair_semaphore", skewed_clock<fair_semaphore>(redis, -10ms));
+    show("clock_semaphore", slow_clock<clock_semaphore>(redis));
+    show("fair_semaphore", slow_clock<fair_semaphore>(redis));
 
     fmt::print("A and B race for the last permit. B overtakes A between two commands.\n");
     const auto enter_fair = [&] {
@@ -492,8 +508,8 @@ int main() try {
     show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{redis, "demo", 5, {long_ttl}}));
 
     fmt::print("A holds the only permit. B tries with a clock that is fast by more than the TTL.\n");
-    show("guarded_semaphore", skewed_clock<guarded_semaphore>(redis, long_ttl + 1s));
-    show("atomic_semaphore", server_clock(redis));
+    show("guarded_semaphore", fast_clock(guarded));
+    show("atomic_semaphore", fast_clock(atomic_semaphore{redis, "demo", 1, {long_ttl}}));
 
     fmt::print("A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n");
     const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{redis, "demo", 1, {ttl}}; };
