@@ -421,8 +421,9 @@ std::string fail_over_to_replica() {
     return try_while_held(held, px_lock{b, "demo", {long_ttl}});
 }
 
-redlock redlock_on(const connection& first, const connection& second, const connection& third) {
-    return {quorum{{first, second, third}}, "demo", {long_ttl}};
+redlock redlock_on(const connection& first, const connection& second, const connection& third,
+                   std::chrono::milliseconds ttl = long_ttl) {
+    return {quorum{{first, second, third}}, "demo", {ttl}};
 }
 
 // The masters of a quorum have no replicas.
@@ -433,16 +434,19 @@ std::string crash_one_of_three() {
     return try_while_held(held, redlock_on(first.connect(), second.connect(), third.connect()));
 }
 
-enum class restart { immediately, after_ttl };
-
-// A cannot reach the third master, and B tries before the TTL has passed.
-std::string crash_in_bare_majority(restart when) {
+// A cannot reach the third master. B is a thread that keeps trying from the crash on.
+std::string restart_in_bare_majority(std::chrono::milliseconds ttl, std::chrono::milliseconds downtime) {
     temporary_redis first, second, third;
     const connection unreachable{{.unix_socket = "/nonexistent/redis.sock"}};
-    const auto held = redlock_on(first.connect(), second.connect(), unreachable).acquire();
+    const auto held_by_a = redlock_on(first.connect(), second.connect(), unreachable, ttl).acquire();
     second.crash();
-    if (when == restart::immediately) second.start();
-    return try_while_held(held, redlock_on(first.connect(), second.connect(), third.connect()));
+    auto overlaps = std::async(std::launch::async, [&] {
+        const auto held_by_b = redlock_on(first.connect(), second.connect(), third.connect()).acquire();
+        return !!held_by_a;
+    });
+    std::this_thread::sleep_for(downtime);
+    second.start();
+    return overlaps.get() ? "FAILS 2 holders of 1 lock" : "ok    B gets the lock only after the lease of A has ended";
 }
 
 }  // namespace
@@ -523,10 +527,10 @@ int main() try {
     show("redlock", crash_one_of_three());
 
     fmt::print(
-        "A holds a redlock on two of three masters. One of the two crashes and loses its data. "
-        "Then B tries.\n");
-    show("immediate restart", crash_in_bare_majority(restart::immediately));
-    show("delayed restart", crash_in_bare_majority(restart::after_ttl));
+        "A holds a redlock on two of three masters. One of the two restarts without its data. "
+        "B keeps trying.\n");
+    show("immediate restart", restart_in_bare_majority(long_ttl, /*downtime=*/0s));
+    show("delayed restart", restart_in_bare_majority(/*ttl=*/2s, /*downtime=*/2s));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     fmt::print(stderr, "{}\n", failure.what());
