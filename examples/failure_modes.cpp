@@ -247,16 +247,17 @@ std::string pause_before_committing(connection& redis, const px_lock& a, const p
         auto held = a.acquire();
         stop_here();
         try {
-            return held.commit({{"SET", "ledger", "A"}})[0].succeeded();
-        } catch (const tranca::lease_lost&) {
+            held.commit({{"SET", "ledger", "A"}});
             return false;
+        } catch (const tranca::lease_lost&) {
+            return true;
         }
     };
     const stopped_process process{redis, work};
     b.acquire().commit({{"SET", "ledger", "B"}});
-    process.resume();
-    return redis.command("GET", "ledger").text() == "A" ? "FAILS A overwrites the value of B"
-                                                        : "ok    A gets lease_lost and writes nothing";
+    const bool got_lease_lost = process.resume();
+    if (redis.command("GET", "ledger").text() == "A") return "FAILS A overwrites the value of B";
+    return got_lease_lost ? "ok    A gets lease_lost and writes nothing" : "FAILS A believes that it has written";
 }
 
 // Waits until both clients have arrived, or until `patience` has passed.
@@ -482,7 +483,7 @@ int main() try {
     show("two px_locks", transfer_under_px_locks(redis));
     show("multi_lock", transfer_under_multi_lock(redis));
 
-    fmt::print("A always holds one of two accounts, and alternates between them. B tries 100 times.\n");
+    fmt::print("A always holds one of two accounts, and alternates between them. B tries up to 100 times.\n");
     show("multi_lock", overlap_single_locks(redis, multi_lock{redis, {"alice", "bob"}, {long_ttl}}));
     show("px_lock", overlap_single_locks(redis, px_lock{redis, "alice", {long_ttl}}));
 
