@@ -32,6 +32,7 @@ test_environment::test_environment(const environment_settings& settings, std::ui
     resource_.emplace(load.resource, directory_ / "register.history", settings.checks);
     begun_ = now();
     clients_.resize(settings.clients);
+    history_files_.resize(settings.clients);
     for (std::size_t number = 0; number < settings.clients; ++number)
         start_client(number);
     if (clients_.empty()) return;  // in a control, a stall must not mask the deliberate violation
@@ -158,9 +159,29 @@ workload_settings test_environment::next_client_settings(std::size_t number) {
 
 void test_environment::start_client(std::size_t number) {
     const auto load = next_client_settings(number);
+    history_files_[number] = load.file;
     const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
     clients_[number] =
         testing::process::start({program, settings_to_line(load)}, {.output = directory_ / "clients.log"});
+}
+
+// Settles for any client in the end, because it is up to the checkers to report a lock that nobody gets.
+std::size_t test_environment::wait_for_holder() {
+    for (const testing::deadline limit{3s}; !limit.expired(); std::this_thread::sleep_for(1ms)) {
+        for (std::size_t number = 0; number < clients_.size(); ++number) {
+            const auto last = last_record(history_files_[number]);
+            if (!last || last->phase != phase::ok) continue;
+            if (last->operation == op::acquire || last->operation == op::check) return number;
+        }
+    }
+    return any_client();
+}
+
+void test_environment::inject_while_held(const std::string& fault) {
+    const auto holder = wait_for_holder();
+    if (fault == "kill_client") kill_client(holder);
+    else if (fault == "stop_client") stop_client(holder, settings_.load.ttl * 3 / 2);
+    else inject(fault);
 }
 
 void test_environment::kill_client(std::size_t number) {

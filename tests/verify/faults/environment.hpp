@@ -58,6 +58,10 @@ public:
     /// Injects the fault with this name in nemesis.cpp, and returns when it is over.
     void inject(const std::string& fault);
 
+    /// Waits until a client holds a lock, and then injects the fault. A crash or pause hits that client, and the pause
+    /// outlasts its lease. This is best effort, because the client may release the lock at any moment.
+    void inject_while_held(const std::string& fault);
+
     /// Stops the clients with SIGTERM, records leftover keys and returns the history. Throws if a client does not exit
     /// cleanly.
     history end();
@@ -93,6 +97,7 @@ private:
     void start_cluster();
     void add_acl_user(testing::redis_server& target) const;
     void start_client(std::size_t number);
+    [[nodiscard]] std::size_t wait_for_holder();
     void stop_all_clients();
     void record_applied_commits();
     [[nodiscard]] std::vector<std::string> leftovers();
@@ -110,6 +115,7 @@ private:
     std::optional<testing::cluster_set> cluster_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;
+    std::vector<std::filesystem::path> history_files_;  // of the current clients
     std::size_t started_{0};
     instant begun_;
     std::jthread watcher_;

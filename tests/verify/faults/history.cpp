@@ -84,6 +84,15 @@ void history_writer::write(record what) const {
         throw std::system_error{errno, std::generic_category(), "writing a history"};
 }
 
+std::optional<record> last_record(const std::filesystem::path& file) {
+    std::ifstream in{file};
+    std::string last;
+    for (std::string line; std::getline(in, line) && !in.eof();)
+        last = line;
+    if (last.empty()) return std::nullopt;
+    return from_line(last);
+}
+
 history read_histories(const std::filesystem::path& directory) {
     history all;
     for (const auto& entry : std::filesystem::directory_iterator{directory}) {

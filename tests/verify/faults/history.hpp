@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -72,6 +73,9 @@ private:
 
 [[nodiscard]] std::string to_line(record what);
 [[nodiscard]] record from_line(const std::string& line);  // throws std::runtime_error if the line is malformed
+
+/// Returns the last complete record of a file that may still be growing, if there is one.
+[[nodiscard]] std::optional<record> last_record(const std::filesystem::path& file);
 
 /// Merges all *.history files in a directory by time. An incomplete last line, left by a killed writer, is ignored.
 [[nodiscard]] history read_histories(const std::filesystem::path& directory);

@@ -94,16 +94,15 @@ struct result {
     std::filesystem::path history_file{};
 };
 
-// A short run has time for only a few faults, so random choices alone would leave out some kinds. Each kind therefore
-// comes once at first, even if that takes until after `end`.
-void inject_faults(test_environment& running, const scenario& spec, const testing::deadline& end) {
+// Random choices alone would leave out some kinds of fault in a short run, and would rarely hit a holder, because the
+// clients spend most of their time waiting. Each kind is therefore aimed at a held lock first.
+void inject_faults(test_environment& running, const scenario& spec, milliseconds time) {
     const auto pause = [&] { std::this_thread::sleep_for(running.between(spec.pause / 6, spec.pause)); };
-    pause();
     for (const auto& fault : running.shuffled(spec.faults)) {
-        running.inject(fault);
+        running.inject_while_held(fault);
         pause();
     }
-    while (!end.expired()) {
+    for (const testing::deadline end{time}; !end.expired();) {
         running.inject(spec.faults[running.below(spec.faults.size())]);
         pause();
     }
@@ -116,10 +115,9 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
         spec.script(running);
         return running.end();
     }
-    const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
-    if (spec.faults.empty()) std::this_thread::sleep_for(end.remaining());
-    else inject_faults(running, spec, end);
+    if (spec.faults.empty()) std::this_thread::sleep_for(time);
+    else inject_faults(running, spec, time);
     std::this_thread::sleep_for(spec.cool_down);
     return running.end();
 }

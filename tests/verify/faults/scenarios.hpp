@@ -19,7 +19,7 @@ struct scenario {
     rules by{};
     std::vector<std::string> must_violate{};          // each of these checkers must report a violation
     std::vector<std::string> may_violate{};           // these checkers are allowed to report one
-    milliseconds time{1'500};                         // for how long faults are injected, at least
+    milliseconds time{1'500};                         // how long random faults are injected
     milliseconds pause{60};                           // the longest pause between two faults
     milliseconds cool_down{0};                        // after the last fault, so that a dead client's lease can expire
     std::function<void(test_environment&)> script{};  // replaces the random faults, as in a control
