@@ -76,7 +76,7 @@ scenario make_lost_lock(const std::string& kind, const std::string& title, const
     return result;
 }
 
-// Shows that each checker can fail, with a kind of lock that has fencing tokens.
+// Shows that the basic checkers can fail, with a kind of lock that has fencing tokens.
 void add_controls(std::vector<scenario>& table, const std::string& kind) {
     table.push_back(make_lost_lock(kind, "flush", "flush_all"));
 
