@@ -146,8 +146,6 @@ fault disk_error(redis_server& server) {
     }};
 }
 
-void flush_scripts(redis_server& server) { server.checked_command({"SCRIPT", "FLUSH", "SYNC"}); }
-
 fault too_many_clients(redis_server& server) {
     const std::size_t open = server.checked_command({"CLIENT", "LIST"}).lines().size();
     return configured(server, "maxclients", std::to_string(open));

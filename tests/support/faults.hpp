@@ -1,7 +1,7 @@
 // Injects faults into a real Redis server.
 //
 //     const fault busy = busy_script(server);  // In effect until `busy` is destroyed.
-//     flush_scripts(server);                   // A one-time event, with nothing to undo.
+//     kill_connections(server);                // A one-time event, with nothing to undo.
 //
 // Faults can be combined unless they change the same setting, as out_of_memory() and evict_keys_with_ttl() do. See
 // tcp_proxy.hpp for network faults, fake_server.hpp for scripted replies, and process.hpp for crashing clients.
@@ -53,9 +53,6 @@ std::int64_t evict_keys_with_ttl(redis_server& server);  // Returns the number o
 // Blocks the server for a few milliseconds and then runs `command`. Use this for commands that destroy keys, because
 // fencing tokens need not increase if two grants and the data loss between them fall within one millisecond.
 void run_slowly(redis_server& server, const std::vector<std::string>& command);
-
-// Scripts.
-void flush_scripts(redis_server& server);  // The next EVALSHA fails with -NOSCRIPT.
 
 // Connections.
 enum class paused_commands { writes, all };
