@@ -249,6 +249,17 @@ TEST_F(CommandFunction, HasItsFailuresTranslatedAndCleanedUp) {
     }
 }
 
+TEST_F(CommandFunction, IsInDoubtIfAPipelineFailsAfterItsFirstCommand) {
+    const auto refusing_ping = [&](const auto& command, std::string_view key) {
+        if (command.front() == "PING") throw error{errc::connect_failed, "refused"};
+        return run(command, key);
+    };
+    const connection own{function_adapter(refusing_ping, delivery::at_most_once)};
+    EXPECT_FALSE(error_of([&] { return own.pipeline({{"PING"}, {"INCR", "a"}}); }).in_doubt());
+    EXPECT_TRUE(error_of([&] { return own.pipeline({{"INCR", "a"}, {"PING"}}); }).in_doubt());
+    EXPECT_EQ(raw.get("a"), "1");
+}
+
 TEST_F(CommandFunction, DoesNotRaiseSigpipe) {
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);

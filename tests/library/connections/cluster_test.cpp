@@ -85,6 +85,19 @@ TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
     EXPECT_EQ(to.command({"GET", moved}), "5");
 }
 
+// Once it is deleted, the key counts as migrated, so the script would fail between its two commands.
+TEST_F(RealCluster, AppliesNothingOfACommitThatRecreatesAKeyInAMigratingSlot) {
+    auto held = px_lock{redis, name}.acquire();
+    redis.command({"SET", name, "old"});
+    const auto recreate = [&] { return held.commit({{"DEL", name}, {"SET", name, "new"}}); };
+    set.begin_move(slot, from, to);
+    EXPECT_TRUE(thrown_by(recreate));
+    set.end_move(slot, from, to);
+    EXPECT_EQ(to.command({"GET", name}), "old");
+    recreate();
+    EXPECT_EQ(to.command({"GET", name}), "new");
+}
+
 TEST_F(RealCluster, ServesAWaiterWhoseSlotHasMoved) {
     expect_handover_to_blocked_waiter(fifo_lock{redis, name}, from, [&] { move_elsewhere(name); });
 }

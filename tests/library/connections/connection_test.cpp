@@ -186,6 +186,13 @@ TEST_F(Connection, IsNotInDoubtBeforeAnyClaimWasSent) {
     EXPECT_FALSE(failure.in_doubt());
 }
 
+TEST_F(Connection, IsNotInDoubtIfAllOfATransactionIsRejected) {
+    const fake_server rejecting{always_error("NOAUTH Authentication required.")};
+    const auto failure = error_of([&] { return connection{rejecting.url()}.transaction({{"INCR", "a"}}); });
+    EXPECT_EQ(failure.reason(), errc::authentication);
+    EXPECT_FALSE(failure.in_doubt());
+}
+
 TEST_F(Connection, NeverPrintsThePassword) {
     const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
     connection own{{.port = quoting.where().port, .password = "s3cret"}};

@@ -77,6 +77,16 @@ TEST(Errc, KeepsItsOrderAndRange) {
     EXPECT_EQ(static_cast<int>(unavailable), 33);
 }
 
+TEST(ErrorKind, HasAMessage) {
+    using enum error_kind;
+    std::vector<std::string> messages;
+    for (const auto kind : {temporary, invalid_use, misconfigured, lease_lost, stopped, unexpected, error_kind{}})
+        messages.push_back(make_error_condition(kind).message());
+    EXPECT_THAT(messages, ElementsAre("temporary", "invalid use", "misconfigured", "lease lost", "stopped",
+                                      "unexpected", "unknown"));
+    EXPECT_STREQ(make_error_condition(temporary).category().name(), "tranca kind");
+}
+
 TEST(Errc, HasExactlyOneKind) {
     using enum error_kind;
     for (const auto reason : every_code()) {

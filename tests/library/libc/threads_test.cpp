@@ -1,4 +1,4 @@
-// The threads that renew a lease: what they inherit, and what happens if they cannot be started.
+// The threads of a renewal or a quorum: what they inherit, and what happens if they cannot be started.
 #include <dlfcn.h>
 #include <pthread.h>
 
@@ -64,6 +64,16 @@ TEST_F(RenewalThread, IsNotPinnedToTheCpuOfItsCreator) {
         os::start_thread_without_signals([&] { ::sched_getaffinity(0, sizeof cpus, &cpus); }).join();
         EXPECT_TRUE(CPU_EQUAL(&cpus, &main_thread_cpus));
     });
+}
+
+using QuorumThread = library_fixture;
+
+TEST_F(QuorumThread, ThatCannotStartIsStartedByTheNextAttempt) {
+    const redlock lock{quorum{{redis}}, "thing"};
+    threads_left = 0;
+    EXPECT_TRUE(fails_with(errc::no_resources, lock_key, [&] { return lock.try_acquire(); }));
+    threads_left = plenty_of_threads;
+    EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
 }
 
 }  // namespace

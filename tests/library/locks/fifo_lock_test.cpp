@@ -71,6 +71,14 @@ TEST_F(FifoLock, WithdrawsItsTicketAtADeadlineOrOnRequest) {
     EXPECT_THAT(raw.keys(), ElementsAre("lock:thing", fences));
 }
 
+TEST_F(FifoLock, EndsAWaitAlthoughItCannotWithdrawItsTicket) {
+    const fifo_lock limited{connection{options_for(proxy.where(), 200ms)}, "thing"};
+    proxy.hold(matching_regex(" 2 [^ ]*:waiters "));  // Only the withdrawal has the queue as its first key.
+    EXPECT_TRUE(limited.try_acquire_for(300ms).empty());
+    EXPECT_TRUE(proxy.wait_until_held(0ms));
+    EXPECT_TRUE(comes_to_have_tickets(0)) << "the ticket expires";
+}
+
 TEST_F(FifoLock, LeavesNothingOfAVanishedWaiter) {
     auto wait = enqueue(lock);
     proxy.hold("EVAL");

@@ -53,6 +53,11 @@ TYPED_TEST(Permit, IsAvailableOnceItHasExpired) {
     EXPECT_EQ(this->of(3).available(), 2);
 }
 
+TYPED_TEST(Permit, NamesItsKeyIfItCannotBeCounted) {
+    this->raw.set("thing", "not a sorted set");
+    EXPECT_TRUE(fails_with(errc::wrong_type, "\"thing\"", [&] { return this->of(1).available(); }));
+}
+
 TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
     for (const int limit : {0, -1})
         EXPECT_TRUE(fails_with(errc::invalid_argument, "limit", [&] { return this->of(limit); }));
