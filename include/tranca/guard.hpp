@@ -116,7 +116,7 @@ public:
 
     /// Runs commands atomically, and only if Redis still has this guard's lock. Unlike `if (held)` followed by a write,
     /// this is safe however long the process is paused. Takes one round trip, and never applies a command twice.
-    /// Through a function or redis-plus-plus, a GET goes first if the connection has been idle for 100 ms.
+    /// With function_adapter() or redis_plus_plus_adapter(), a GET first tests a connection that was idle for 100 ms.
     ///
     /// The commands run in a Lua script, which stops at the first error and does not undo the earlier commands. In a
     /// Cluster or behind a sharding proxy, all keys must have the lock's hash tag. docs/transactions.md has the
@@ -152,7 +152,7 @@ public:
     reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
 
     /// Releases the lock in one round trip. If Redis does not answer, this typically gives up after one or two
-    /// timeouts, but can take about ten on a connection that threads share. DNS, TLS and failovers add to that, as
+    /// timeouts, and at worst after about ten if threads share the connection. DNS, TLS and failovers add to that, as
     /// "Calls during an outage" in docs/limits.md explains. The guard is false afterwards, whatever the outcome.
     ///
     /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock

@@ -20,7 +20,7 @@ inline namespace TRANCA_ABI {
 ///
 /// **The pool must replace or reconnect a context whose `err` is set.** A request skips the contexts that have failed
 /// or that the server has closed, but gives up with errc::connect_failed after a second, after 32 failed contexts, or
-/// when it sees one again.
+/// when the pool lends the same context again.
 ///
 /// @param borrow Returns a handle, such as a smart pointer, whose `get()` is the `redisContext*` and whose destructor
 ///     returns it to the pool. **It must block while the pool is exhausted**, because null or an exception fails the

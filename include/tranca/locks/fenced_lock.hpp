@@ -28,7 +28,7 @@ inline namespace TRANCA_ABI {
 /// **The read must record the token too.** Otherwise, a former holder can still write between it and the write.
 ///
 /// It excludes a px_lock of the same name. Its tokens follow the server's clock, so they keep increasing after a loss
-/// of data unless that clock was set back, or that of a new master is behind.
+/// of data unless that clock was set back, or a new master's clock is behind.
 ///
 /// It is acquired with `fenced_claim_script()` in detail/protocol/fence.hpp. As for a px_lock, the guard releases with
 /// `check_and_delete` and extends with `check_and_expire`, both in detail/protocol/lock_scripts.hpp.

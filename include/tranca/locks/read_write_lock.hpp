@@ -56,7 +56,7 @@ private:
 /// Each reader has a lease of its own. While there is one, every other lock of the same name is busy.
 ///
 /// **Failure mode:** a reader that acquires either side again may wait for itself, until its own lease expires, or
-/// forever if that is renewed.
+/// forever if that lease is renewed.
 ///
 /// Both sides have acquire() and the other functions of acquirable. Threads may share an object of this class.
 ///

@@ -20,7 +20,7 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 
-/// A lock on several independent masters, which is held while a majority of that quorum has its key. One server can
+/// A lock on several independent masters, which is held while a majority of them have its key. One server can
 /// forget a lock in a failover, whereas this lock can be acquired while any minority is down, silent or slow. A lock
 /// that was won on a bare majority cannot be renewed once one of those masters fails, unless an earlier renewal has set
 /// the key elsewhere.
