@@ -1,4 +1,4 @@
-// The kinds of events. contract/events_test.cpp covers when they are reported.
+// The kinds of events. contract/event_handler_test.cpp covers when they are reported.
 #include "library/fixtures/event_recorder.hpp"
 #include "support/seed.hpp"
 
