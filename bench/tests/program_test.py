@@ -130,7 +130,8 @@ class WholeSuite(unittest.TestCase):
         self.assertRegex(summarize(self.addCleanup, document), r"px_lock +8,000 +10,000 +0.80")
 
     def test_px_lock_runs_the_workloads_that_the_chart_shows(self):
-        for workload in "hot_lock_1x256", "uncontended_mutex", "separate_locks_512", "rtt_1ms_read_modify_write_16":
+        for workload in ("hot_lock_1x256", "hot_lock_64x1", "uncontended_mutex", "separate_locks_16", "separate_locks_512",
+                         "rtt_1ms_separate_locks_512", "read_modify_write_16", "rtt_1ms_read_modify_write_16"):
             self.assertIn("tranca_px_lock", self.results[workload])
 
     def test_report_marks_disturbed_lines(self):

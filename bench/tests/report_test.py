@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Tests the charts and the footnotes of the report with made-up results."""
+"""Tests the charts and the footnotes of the report with made-up results, and that the published ones agree."""
 
 import importlib.util
 import json
+import re
 import subprocess
 import sys
 import tempfile
@@ -10,6 +11,7 @@ import unittest
 from pathlib import Path
 
 REPORT = Path(__file__).resolve().parent.parent / "report"
+PUBLISHED = REPORT.parent / "published"
 MICROSECONDS = {
     "uncontended_mutex": 125.0,
     "separate_locks_16": 50.0,
@@ -50,6 +52,18 @@ class Report(unittest.TestCase):
 
     def test_summary_explains_its_mark(self):
         self.assertIn("* Varies between runs", run_script("summary", steal_cores=0.5))
+
+    def test_published_charts_show_the_run_of_the_published_summary(self):
+        summary = (PUBLISHED / "summary.txt").read_text(encoding="utf-8")
+        for name in "chart.svg", "marketplace.svg", "overview.svg":
+            with self.subTest(name):
+                chart = (PUBLISHED / name).read_text(encoding="utf-8")
+                self.assertIn(summary.splitlines()[0], chart)
+                if name == "marketplace.svg":
+                    continue  # It has purchases per second, whereas the summary has them per minute.
+                rates = set(re.findall(r">([\d,]+)[ *]*</text>", chart))
+                self.assertTrue(rates)
+                self.assertEqual(rates - set(re.findall(r"[\d,]+", summary)), set())
 
 
 if not importlib.util.find_spec("matplotlib"):
