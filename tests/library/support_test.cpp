@@ -40,6 +40,13 @@ TEST(ChildProcess, ReportsAFailedExpectationAlthoughItIsKilled) {
     EXPECT_NONFATAL_FAILURE(child.reset(), "child process");
 }
 
+// This is how a sanitizer ends it.
+TEST(ChildProcess, ReportsANonzeroStatus) {
+    std::optional<child_process> child{std::in_place, [] { ::_exit(66); }};
+    child->wait(generous_timeout);
+    EXPECT_NONFATAL_FAILURE(child.reset(), "66");
+}
+
 // An exception on another of its threads ends a child with SIGABRT. This signal leaves no core dump.
 TEST(ChildProcess, ReportsAFatalSignal) {
     std::optional<child_process> child{std::in_place, [] { std::raise(SIGUSR1); }};

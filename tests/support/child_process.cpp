@@ -64,8 +64,9 @@ void child_process::start_child(const std::function<int()>& body) {
 
 child_process::~child_process() {
     const auto status = sigkill();
+    const bool was_killed = status.by_signal && status.code == SIGKILL;
     if (*has_failed_) ADD_FAILURE() << "a child process failed, and has printed why";
-    if (status.by_signal && status.code != SIGKILL) ADD_FAILURE() << "a child process was " << status;
+    else if (!status.ok() && !was_killed) ADD_FAILURE() << "a child process failed: " << status;
 }
 
 }  // namespace tranca::testing

@@ -105,9 +105,10 @@ private:
 //     child_process holder{[&] { connection redis{url}; EXPECT_TRUE(px_lock(redis, "a").try_acquire()); }};
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //
-// The function may return an exit status. An exception, a failed EXPECT or a fatal signal other than SIGKILL fails the
-// test, even if it never reads that status. The child leaves through _exit(), so it does not destroy the objects that
-// it inherited. Fork before starting threads where possible, because the other threads do not exist in the child.
+// The function may return an exit status. An exception, a failed EXPECT, a nonzero status or a fatal signal other than
+// SIGKILL fails the test, even if it never reads that status. The child leaves through _exit(), so it does not destroy
+// the objects that it inherited. Fork before starting threads where possible, because the other threads do not exist in
+// the child.
 class child_process : public process {
 public:
     template <typename Body>
