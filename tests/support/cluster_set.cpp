@@ -254,11 +254,4 @@ std::int64_t cluster_set::error_count(std::string_view word) {
     return all;
 }
 
-std::int64_t cluster_set::calls(std::string_view command) {
-    std::int64_t all = 0;
-    for (auto& each : servers_)
-        if (each->running()) all += each->raw().calls(command);
-    return all;
-}
-
 }  // namespace tranca::testing

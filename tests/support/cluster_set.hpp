@@ -65,9 +65,8 @@ public:
     // Creates an ACL user with access to all keys on every node.
     void set_user(const std::string& user, const std::string& password, const std::string& permissions);
 
-    // These count the error replies that start with `word`, or the calls of `command`, on all nodes since clear().
+    // Counts the error replies that start with `word` on all nodes since clear().
     [[nodiscard]] std::int64_t error_count(std::string_view word);
-    [[nodiscard]] std::int64_t calls(std::string_view command);
 
 private:
     [[nodiscard]] std::string hosts(address (redis_server::*where)() const) const;

@@ -40,7 +40,9 @@ TEST_F(RealCluster, ExplainsHashTagsAndItsScheme) {
     EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] {
         return redis.transaction({{"INCR", "a"}, {"INCR", "b"}});
     }));
-    EXPECT_EQ(set.calls("multi") + set.error_count("MOVED"), 0);
+    for (const auto master : set.master_indices())  // A replica also counts the MULTI around a replicated script.
+        EXPECT_EQ(set.server(master).raw().calls("multi"), 0);
+    EXPECT_EQ(set.error_count("MOVED"), 0);
     EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return multi_lock(redis, {"a", "b"}).try_acquire(); }));
     EXPECT_TRUE(fails_with(errc::server, "hash tag", [&] { return fair_semaphore(redis, "a", 1).try_acquire(); }));
     const px_lock plain{connection{to.url()}, name};
