@@ -1,4 +1,5 @@
 // The helpers that carry a failure from another thread or process to the test.
+#include <gmock/gmock.h>
 #include <gtest/gtest-spi.h>
 #include <unistd.h>
 
