@@ -88,7 +88,8 @@ struct naive_lock_options {
 /// Configures any lock that has a TTL.
 struct lock_options {
     timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
-    std::optional<timespan> margin{};     ///< The guard turns false at least this early. Default: ttl / 10.
+    std::optional<timespan> margin{};     ///< The guard turns false at least this long before the TTL ends.
+                                          ///< The default is ttl / 10.
     timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
     std::string prefix = "lock:";         ///< Precedes the name in the key. For a namespace, use "staging:lock:".
     timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
@@ -101,7 +102,8 @@ using wall_clock = std::function<std::chrono::system_clock::time_point()>;
 /// each one expires the permits of the others.
 struct semaphore_options {
     timespan ttl{milliseconds{10'000}};   ///< How long a permit lasts unless guard::extend() is called.
-    std::optional<timespan> margin{};     ///< The guard turns false at least this early. Default: ttl / 10.
+    std::optional<timespan> margin{};     ///< The guard turns false at least this long before the TTL ends.
+                                          ///< The default is ttl / 10.
     timespan poll{milliseconds{1}};       ///< The shortest pause between attempts while waiting.
     wall_clock now{};                     ///< The clock to read, or empty for std::chrono::system_clock.
     timespan max_poll{default_max_poll};  ///< The pause grows up to this limit, but is never shorter than `poll`.
@@ -116,7 +118,8 @@ struct helper_lock_options {
 
 struct atomic_semaphore_options {
     timespan ttl{milliseconds{10'000}};        ///< How long a permit lasts unless guard::extend() is called.
-    std::optional<timespan> margin{};          ///< The guard turns false at least this early. Default: ttl / 10.
+    std::optional<timespan> margin{};          ///< The guard turns false at least this long before the TTL ends.
+                                               ///< The default is ttl / 10.
     timespan poll{milliseconds{1}};            ///< The shortest pause between attempts while waiting.
     std::string prefix = "atomic-semaphore:";  ///< The key is the prefix followed by the name.
     timespan max_poll{default_max_poll};       ///< The pause grows up to this limit, but is never shorter than `poll`.

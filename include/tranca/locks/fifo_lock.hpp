@@ -22,12 +22,12 @@ inline namespace TRANCA_ABI {
 /// @endcode
 ///
 /// try_acquire() never passes the queue, and a wait that times out loses its place. At most a quarter of
-/// a connection's contexts block, and such a wait checks its stop token at least every 150 ms. Other waiters poll, as
+/// a connection's contexts block, and such a wait normally notices its stop token within 150 ms. Other waiters poll, as
 /// do all that use the application's own context, pool or client.
 ///
 /// The threads of a connection take their tickets one after another, each dated back to the start of its wait. If holds
-/// are shorter than a round trip, another connection can get in between. A blocked waiter notices within 750 ms that
-/// the lease of a crashed holder has expired.
+/// are shorter than a round trip, another connection can get in between. A blocked waiter normally notices within
+/// 750 ms that the lease of a crashed holder has expired.
 ///
 /// Its fencing tokens are in sequence with those of a fenced_lock. Other locks of the same name exclude it, but ignore
 /// the queue and wake nobody.
