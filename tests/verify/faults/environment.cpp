@@ -186,7 +186,9 @@ void test_environment::inject_while_held(const std::string& fault) {
 
 void test_environment::kill_client(std::size_t number) {
     log_.write({.attempt = "kill", .target = clients_[number].pid()});
-    clients_[number].sigkill();
+    const testing::exit_status killed{.by_signal = true, .code = SIGKILL};
+    const auto status = clients_[number].sigkill();
+    if (status != killed) throw_client_failure(clients_[number], status);  // It had already ended.
     start_client(number);
 }
 
@@ -220,13 +222,18 @@ void test_environment::stop_all_clients() {
     for (auto& client : clients_) {
         const auto status = client.wait(15s);
         if (status && (status->ok() || *status == by_the_signal)) continue;
-        std::ostringstream text;
-        text << "client " << client.pid() << " did not exit cleanly: ";
-        if (status) text << *status;
-        else text << "still running";
-        text << '\n' << std::ifstream{directory_ / "clients.log"}.rdbuf();
-        throw std::runtime_error{text.str()};
+        throw_client_failure(client, status);
     }
+}
+
+void test_environment::throw_client_failure(const testing::process& client,
+                                            std::optional<testing::exit_status> status) const {
+    std::ostringstream text;
+    text << "client " << client.pid() << " did not exit cleanly: ";
+    if (status) text << *status;
+    else text << "still running";
+    text << '\n' << std::ifstream{directory_ / "clients.log"}.rdbuf();
+    throw std::runtime_error{text.str()};
 }
 
 // Deletes the lists of worker::commit() after reading them, because they would count as leftovers.

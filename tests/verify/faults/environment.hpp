@@ -99,6 +99,8 @@ private:
     void start_client(std::size_t number);
     [[nodiscard]] std::size_t wait_for_holder();
     void stop_all_clients();
+    [[noreturn]] void throw_client_failure(const testing::process& client,
+                                           std::optional<testing::exit_status> status) const;
     void record_applied_commits();
     [[nodiscard]] std::vector<std::string> leftovers();
     void record_stalls(const std::stop_token& stop) const;
