@@ -165,7 +165,7 @@ void test_environment::start_client(std::size_t number) {
         testing::process::start({program, settings_to_line(load)}, {.output = directory_ / "clients.log"});
 }
 
-// Settles for any client in the end, because it is up to the checkers to report a lock that nobody gets.
+// Settles for any client in the end, because wait_for_recovery() reports a lock that nobody gets.
 std::size_t test_environment::wait_for_holder() {
     for (const testing::deadline limit{3s}; !limit.expired(); std::this_thread::sleep_for(1ms)) {
         for (std::size_t number = 0; number < clients_.size(); ++number) {
@@ -182,6 +182,23 @@ void test_environment::inject_while_held(const std::string& fault) {
     if (fault == "kill_client") kill_client(holder);
     else if (fault == "stop_client") stop_client(holder, settings_.load.ttl * 3 / 2);
     else inject(fault);
+}
+
+// The checkers accept any number of errors, so they would not notice a client that a fault has broken for good.
+void test_environment::wait_for_recovery(instant since) {
+    const auto is_new_grant = [since](const record& entry) {
+        return entry.operation == op::acquire && entry.phase == phase::ok && entry.time > since;
+    };
+    for (std::size_t number = 0; number < clients_.size(); ++number) {
+        auto& client = clients_[number];
+        const testing::deadline limit{30s};
+        while (std::ranges::none_of(read_history(history_files_[number]), is_new_grant)) {
+            if (!client.running()) throw_client_failure(client, client.wait(0ms));
+            if (limit.expired())
+                throw std::runtime_error{"client " + std::to_string(client.pid()) + " got no lock after the faults"};
+            std::this_thread::sleep_for(100ms);
+        }
+    }
 }
 
 void test_environment::kill_client(std::size_t number) {

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <chrono>
 #include <fstream>
+#include <iterator>
 #include <stdexcept>
 #include <system_error>
 
@@ -93,13 +94,19 @@ std::optional<record> last_record(const std::filesystem::path& file) {
     return from_line(last);
 }
 
+history read_history(const std::filesystem::path& file) {
+    history records;
+    std::ifstream in{file};
+    for (std::string line; std::getline(in, line) && !in.eof();)
+        records.push_back(from_line(line));
+    return records;
+}
+
 history read_histories(const std::filesystem::path& directory) {
     history all;
     for (const auto& entry : std::filesystem::directory_iterator{directory}) {
         if (entry.path().extension() != ".history") continue;
-        std::ifstream in{entry.path()};
-        for (std::string line; std::getline(in, line);)
-            if (!in.eof()) all.push_back(from_line(line));
+        std::ranges::move(read_history(entry.path()), std::back_inserter(all));
     }
     std::ranges::stable_sort(all, {}, &record::time);
     return all;

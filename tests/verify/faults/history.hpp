@@ -77,7 +77,10 @@ private:
 /// Returns the last complete record of a file that may still be growing, if there is one.
 [[nodiscard]] std::optional<record> last_record(const std::filesystem::path& file);
 
-/// Merges all *.history files in a directory by time. An incomplete last line, left by a killed writer, is ignored.
+/// Returns the records of a file. An incomplete last line, left by a writer that is busy or was killed, is ignored.
+[[nodiscard]] history read_history(const std::filesystem::path& file);
+
+/// Merges all *.history files in a directory by time.
 [[nodiscard]] history read_histories(const std::filesystem::path& directory);
 
 }  // namespace tranca::faults_test

@@ -118,7 +118,9 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
     std::this_thread::sleep_for(100ms);  // until the clients have started
     if (spec.faults.empty()) std::this_thread::sleep_for(time);
     else inject_faults(running, spec, time);
+    const auto end_of_faults = now();
     std::this_thread::sleep_for(spec.cool_down);
+    running.wait_for_recovery(end_of_faults);
     return running.end();
 }
 
