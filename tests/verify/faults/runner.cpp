@@ -31,6 +31,7 @@ using namespace std::chrono_literals;
 constexpr const char* usage = R"(usage: tranca_faults [OPTION]...
   --list            prints the names of the scenarios
   --only REGEX      runs only the matching scenarios
+  --no-skip         also runs those that the server does not seem to support
   --minutes N       repeats them in longer rounds with different seeds, instead of running each once
   --seed N          seeds the faults and workloads; thread timing still varies
   --round N         starts with this round, for replaying a failure
@@ -52,6 +53,7 @@ struct options {
     int jobs{2 * available_cpus()};
     std::filesystem::path keep{"fault-histories"};
     bool list{false};
+    bool may_skip{true};
 };
 
 template <class Number>
@@ -74,6 +76,7 @@ options parse_options(const std::vector<std::string>& words) {
         };
         if (name == "--list") chosen.list = true;
         else if (name == "--only") chosen.only = take_value();
+        else if (name == "--no-skip") chosen.may_skip = false;
         else if (name == "--minutes") chosen.minutes = number_of(take_value(), 0.0);
         else if (name == "--seed") chosen.seed = number_of(take_value(), std::uint64_t{0});
         else if (name == "--round") chosen.first_round = number_of(take_value(), 0);
@@ -196,8 +199,9 @@ public:
     explicit runner(const options& chosen) : chosen_{chosen} {
         for (const auto& candidate : scenarios()) {
             if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
-            if (!candidate.is_supported || candidate.is_supported()) specs_.push_back(candidate);
-            else std::cout << "skip   " << candidate.name << ", which this server does not support\n";
+            const bool is_skipped = chosen.may_skip && candidate.is_supported && !candidate.is_supported();
+            if (is_skipped) std::cout << "skipped: " << candidate.name << ": this server does not support it\n";
+            else specs_.push_back(candidate);
         }
     }
 
