@@ -305,7 +305,8 @@ class UnsupportedUrl(unittest.TestCase):
 
 class Peer(unittest.TestCase):
     HANDSHAKE = "for line in 1 2 3 4 5 6; do read -r line; done; echo ready;"
-    START = "for line in 1 2 3; do read -r line; done; echo start; read -r line;"
+    READ_TRIAL = "for line in 1 2 3; do read -r line; done;"
+    START = READ_TRIAL + "echo start; read -r line;"
     RUN = START + "echo stop; read -r line;"
 
     def run_peer(self, script, **environment):
@@ -355,9 +356,13 @@ class Peer(unittest.TestCase):
         self.assertIn("skipped after 2 timeouts", summary)
 
     def test_invalid_output_is_reported(self):
-        for script in r"printf '\377\n'", "while printf .; do sleep 0.2; done", self.RUN + "echo 0 0 0 0":
-            _, summary = self.run_peer(self.HANDSHAKE + script, TRANCA_BENCH_PEER_TIMEOUT="1")
-            self.assertIn("FAILED: fake in hand_over", summary)
+        for script, timeout, reason in (
+            (self.READ_TRIAL + r"printf '\377\n'", "60", "sent .* instead of 'start'"),
+            ("while printf .; do sleep 0.2; done", "1", "did not respond"),
+            (self.RUN + "echo 0 0 0 0", "60", "sent incomplete results"),
+        ):
+            _, summary = self.run_peer(self.HANDSHAKE + script, TRANCA_BENCH_PEER_TIMEOUT=timeout)
+            self.assertRegex(summary, f"FAILED: fake in hand_over\n    fake {reason}")
 
     def test_violated_invariant_is_reported(self):
         _, summary = self.run_peer(self.HANDSHAKE + self.RUN + "echo 1 0 0 0 30")
