@@ -30,11 +30,11 @@ class lockable_state;
 /// A busy lock is reported as an empty guard. A failure is an error that names the key, and whose in_doubt() is true if
 /// the lock may remain taken until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
 ///
-/// A wait fails fast until it finds the lock busy or its Cluster slot migrating, or joins the queue of a thread that
-/// has just done so. From then on, it survives temporary errors until its deadline, unless they break a borrowed
-/// context or leave a naive_lock in doubt. To cancel it, pass a `std::stop_token` or any other object with a thread-
-/// safe `stop_requested()`. That is checked before each attempt, and at least every 50 ms in between, or normally every
-/// 150 ms in a fifo_lock or read_write_lock.
+/// A wait fails fast until it finds the lock busy or its Cluster slot migrating, or queues behind a thread that has
+/// just found either. From then on, it survives temporary errors until its deadline, unless they break a borrowed
+/// context or leave a naive_lock in doubt. To cancel it, pass a `std::stop_token` or any other object with a
+/// thread-safe `stop_requested()`. That is checked before each attempt, and at least every 50 ms in between, or
+/// normally every 150 ms in a fifo_lock or read_write_lock.
 ///
 /// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it. A waiter occupies no
 /// context between its attempts, except as fifo_lock describes. The primitive must outlive the calls on it.
