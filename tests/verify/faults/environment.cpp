@@ -185,7 +185,7 @@ void test_environment::inject_while_held(const std::string& fault) {
 }
 
 // The checkers accept any number of errors, so they would not notice a client that a fault has broken for good.
-void test_environment::wait_for_recovery(instant since) {
+std::optional<pid_t> test_environment::wait_for_recovery(instant since) {
     const auto is_new_grant = [since](const record& entry) {
         return entry.operation == op::acquire && entry.phase == phase::ok && entry.time > since;
     };
@@ -193,12 +193,11 @@ void test_environment::wait_for_recovery(instant since) {
         auto& client = clients_[number];
         const testing::deadline limit{30s};
         while (std::ranges::none_of(read_history(history_files_[number]), is_new_grant)) {
-            if (!client.running()) throw_client_failure(client, client.wait(0ms));
-            if (limit.expired())
-                throw std::runtime_error{"client " + std::to_string(client.pid()) + " got no lock after the faults"};
+            if (!client.running() || limit.expired()) return client.pid();
             std::this_thread::sleep_for(100ms);
         }
     }
+    return std::nullopt;
 }
 
 void test_environment::kill_client(std::size_t number) {

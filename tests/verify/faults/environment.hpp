@@ -62,8 +62,9 @@ public:
     /// outlasts its lease. This is best effort, because the client may release the lock at any moment.
     void inject_while_held(const std::string& fault);
 
-    /// Waits until every client has acquired a lock after `since`. Throws if one of them crashes or takes 30 s.
-    void wait_for_recovery(instant since);
+    /// Waits until every client has acquired a lock after `since`. Returns the PID of the first one that has exited or
+    /// has taken 30 s instead, if there is one.
+    [[nodiscard]] std::optional<pid_t> wait_for_recovery(instant since);
 
     /// Stops the clients with SIGTERM, records leftover keys and returns the history. Throws if a client does not exit
     /// cleanly.

@@ -11,6 +11,7 @@
 #include <iostream>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <regex>
 #include <sstream>
@@ -91,6 +92,8 @@ struct result {
     violations found{};
     std::map<std::string, std::size_t> by_checker{};
     totals sum{};
+    instant begun{0};                     // when the clients were started
+    std::optional<pid_t> stuck_client{};  // one that got no lock after the last fault
     std::string service{};                // what callers noticed, in a maintenance scenario
     std::int64_t detected_ms{-1};         // from the start of the clients to the first violation
     std::vector<std::string> problems{};  // why the scenario failed; empty if it passed
@@ -111,9 +114,9 @@ void inject_faults(test_environment& running, const scenario& spec, milliseconds
     }
 }
 
-history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time, instant& begun) {
+history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time, result& outcome) {
     test_environment running{spec.environment, seed};
-    begun = running.begun();
+    outcome.begun = running.begun();
     if (spec.script) {
         spec.script(running);
         return running.end();
@@ -123,7 +126,7 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
     else inject_faults(running, spec, time);
     const auto end_of_faults = now();
     std::this_thread::sleep_for(spec.cool_down);
-    running.wait_for_recovery(end_of_faults);
+    outcome.stuck_client = running.wait_for_recovery(end_of_faults);
     return running.end();
 }
 
@@ -145,15 +148,16 @@ std::vector<std::string> problems_of(const scenario& spec, const result& outcome
         if (!is_allowed && ++listed[finding.checker] <= 3) problems.push_back((std::ostringstream{} << finding).str());
     }
     if (outcome.sum.grants == 0) problems.emplace_back("no client acquired a lock");
+    if (outcome.stuck_client)
+        problems.push_back(fmt::format("client {} got no lock after the faults", *outcome.stuck_client));
     return problems;
 }
 
 result run(const scenario& spec, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
     result outcome;
-    instant begun = 0;
     history records;
     try {
-        records = run_clients(spec, seed, time, begun);
+        records = run_clients(spec, seed, time, outcome);
     } catch (const std::exception& failure) {
         outcome.problems = {failure.what()};
         return outcome;
@@ -163,8 +167,10 @@ result run(const scenario& spec, std::uint64_t seed, milliseconds time, const st
     if (spec.by.gap) outcome.service = describe_service(records, spec.by, outcome.found);
     for (const auto& finding : outcome.found)
         ++outcome.by_checker[finding.checker];
-    if (!outcome.found.empty())
-        outcome.detected_ms = (std::ranges::min_element(outcome.found, {}, &violation::time)->time - begun) / per_ms;
+    if (!outcome.found.empty()) {
+        const auto first = std::ranges::min_element(outcome.found, {}, &violation::time);
+        outcome.detected_ms = (first->time - outcome.begun) / per_ms;
+    }
     outcome.problems = problems_of(spec, outcome);
     for (const auto& checker : checkers_without_input(records, spec.by))
         outcome.problems.push_back(checker + " had nothing to check");
