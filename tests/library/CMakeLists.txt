@@ -30,9 +30,9 @@ function(tranca_use_test_plugin target)
 endfunction()
 tranca_use_test_plugin(contract_test)
 
-# These tests replace functions of the C library, which the virtual clock and ThreadSanitizer also intercept.
+# These tests replace functions of the C library, which ThreadSanitizer also intercepts.
 if(NOT TRANCA_SANITIZE STREQUAL "thread" AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT CMAKE_CROSSCOMPILING)
-  tranca_add_tests(libc_test libc/*_test.cpp REAL_TIME)
+  tranca_add_tests(libc_test libc/*_test.cpp)
   target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})
 endif()
 

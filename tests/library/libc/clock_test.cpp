@@ -1,8 +1,8 @@
 // Tests that jumps of the wall clock affect neither leases nor timeouts, whereas the time for which the machine is
 // suspended counts against a lease.
-#include <sys/syscall.h>
-#include <sys/time.h>
-#include <unistd.h>
+#include <dlfcn.h>
+
+#include <ctime>
 
 #include "library/fixtures/library_fixture.hpp"
 
@@ -12,12 +12,13 @@ std::atomic<std::int64_t> seconds_ahead{0}, seconds_suspended{0};
 
 }  // namespace
 
-// Interposes the C library's function for this program and the libraries that it loads.
+// Interposes the function of the virtual clock or the C library, for this program and the libraries that it loads.
 extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
-    const auto result = ::syscall(SYS_clock_gettime, which, now);
+    static const auto next = reinterpret_cast<int (*)(clockid_t, timespec*)>(::dlsym(RTLD_NEXT, "clock_gettime"));
+    const int result = next(which, now);
     if (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE) now->tv_sec += seconds_ahead.load();
     if (which == CLOCK_BOOTTIME) now->tv_sec += seconds_suspended.load();
-    return static_cast<int>(result);
+    return result;
 }
 
 namespace tranca::testing {
