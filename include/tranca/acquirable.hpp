@@ -40,16 +40,16 @@ class lockable_state;
 /// reentrant, so a thread that acquires its own lock again waits like any other.
 ///
 /// A call throws an error that names the lock's key if Redis rejects a command, or is unavailable at the first attempt.
-/// If Redis goes down during a wait, the call keeps trying, and throws only if Redis is still down at the deadline.
+/// If Redis goes down during a wait, the call keeps trying until Redis is back, or throws when its deadline comes.
 ///
 /// To cancel a wait, pass a C++20 `std::stop_token`, or any object with a thread-safe `stop_requested()`, as the last
-/// argument. acquire() then throws, and the others return an empty guard.
+/// argument. acquire() then throws, and the two functions with a deadline return an empty guard.
 ///
 /// Threads on the same connection wait for a lock in the order of their arrival. Only fifo_lock and read_write_lock
 /// also keep an order between processes. "Polling" and "Retries" in docs/limits.md have the exceptions to these rules.
 ///
-/// A lock object only describes the lock, whereas a guard holds it. It is cheap to create and copy, and threads may
-/// share it, but it must not be destroyed while one of them is waiting.
+/// A lock object only describes the lock, whereas a guard holds it. The lock object is cheap to create and copy, and
+/// threads may share it, but it must outlive every call on it.
 class acquirable {
 public:
     /// Says who has a lock and for how much longer. The holder() of a lock returns this in one round trip, or

@@ -43,9 +43,10 @@ class server_store;
 ///
 /// Copying a connection is cheap. All copies, and the locks and guards that were made from them, use the same sockets.
 ///
-/// A connection can also borrow your `redisContext`, pool of contexts or client, which must outlive all of those.
-/// Threads take turns on a borrowed `redisContext`, whereas a pool or client has to be thread-safe itself.
-/// docs/connections.md compares these choices, and docs/limits.md has the rare cases.
+/// A connection can also borrow your `redisContext`, pool of contexts or client, which must outlive the connection's
+/// copies, locks and guards. Threads take turns on a borrowed `redisContext`, which is never reconnected. They may
+/// share a pool or client only if it is thread-safe. docs/connections.md compares these choices, and docs/limits.md has
+/// the rare cases, such as the waits that no timeout covers.
 class connection {
 public:
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
