@@ -11,6 +11,7 @@ HOOK = r"""
 #include <sys/mman.h>
 #include <cstdlib>
 #define MUTANT_LIMIT 20000
+#define static_assert(...) static_assert(true)  // A function with mutants is no longer constexpr.
 inline char* mutants_reached() {
     static void* const shared = ::mmap(nullptr, MUTANT_LIMIT, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     return static_cast<char*>(shared);
