@@ -14,11 +14,16 @@ protected:
 
     [[nodiscard]] static command_match renewal() { return matching_regex("PEXPIRE"); }
 
+    [[nodiscard]] fault renewals_rejected() {
+        inspect({"ACL", "SETUSER", "default", "-pexpire"});
+        return fault{[this] { inspect({"ACL", "SETUSER", "default", "+pexpire"}); }};
+    }
+
     /// Returns options whose on_lost records its calls.
     [[nodiscard]] renewal_options reporting(milliseconds max_hold = 0ms) {
         const auto record = [this](const error& loss) {
             EXPECT_EQ(loss.reason(), errc::lease_lost);
-            last_loss = loss.what();
+            last_loss = loss.text();
             ++losses;
         };
         return {max_hold, record};
@@ -59,18 +64,23 @@ TEST_P(Renewing, TurnsFalseBeforeARivalGetsTheLockAlthoughARenewalHangs) {
     proxy.pass();
 }
 
+// Each call gets a guard of its own, because the first call that notices the loss would cover for the others.
 TEST_P(Renewing, StaysFalseIfARenewalIsAnsweredTooLate) {
-    const px_lock brief{redis, "job", {10s, 9s}};
     proxy.delay_replies(800ms, renewal());
-    for (const auto max_hold : {0ms, 500ms}) {  // After max_hold, a transaction does not try to renew first.
-        renewing_guard held{brief.acquire(), {max_hold}};
+    const auto renewed_too_late = [&](const char* name, milliseconds max_hold = 0ms) {
+        renewing_guard held{px_lock{redis, name, {10s, 9s}}.acquire(), {max_hold}};
         std::this_thread::sleep_for(1'200ms);  // The renewal was sent after 330 ms, so it would last until 1,320 ms.
-        EXPECT_FALSE(held);
-        EXPECT_THROW(held.transaction({{"INCR", "done"}}), lease_lost);
-        EXPECT_EQ(held.detach(), "");
-        held = {};
-        EXPECT_FALSE(is_locked(job));
-    }
+        EXPECT_FALSE(held) << name;
+        proxy.forget_commands();
+        return held;
+    };
+    EXPECT_EQ(renewed_too_late("detach").detach(), "");
+    EXPECT_THROW(renewed_too_late("commit").commit({{"INCR", "done"}}), lease_lost);
+    // After max_hold, a transaction does not try to renew first.
+    EXPECT_THROW(renewed_too_late("transaction", 500ms).transaction({{"INCR", "done"}}), lease_lost);
+    EXPECT_FALSE(renewed_too_late("extend").extend());
+    EXPECT_EQ(proxy.commands(renewal()), 0U);
+    EXPECT_EQ(inspect({"DBSIZE"}), 0) << "nothing was written, and each lock was released";
 }
 
 TEST_P(Renewing, RenewsAfterAThirdOfItsLease) {
@@ -159,6 +169,27 @@ TEST_P(Renewing, ReportsALossThatTheApplicationHasFound) {
     EXPECT_THROW(held.commit({{"INCR", "done"}}), lease_lost);
     held.release();
     EXPECT_EQ(losses, 1);
+    EXPECT_THAT(last_loss, HasSubstr("nothing was written"));
+}
+
+TEST_P(Renewing, BlamesALossOnTheLastFailedRenewal) {
+    renewing_guard held{job.acquire(), reporting()};
+    const auto rejection = renewals_rejected();
+    const auto failure = error_of([&] { return held.extend(); });
+    EXPECT_TRUE(held);
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return losses > 0; }));
+    EXPECT_THAT(last_loss, HasSubstr(failure.what()));
+}
+
+TEST_P(Renewing, DoesNotBlameALossOnFailuresThatItHasSurvived) {
+    renewing_guard held{job.acquire(), reporting(1ms)};
+    auto rejection = renewals_rejected();
+    EXPECT_THROW(held.extend(), error);
+    rejection.end();
+    EXPECT_TRUE(held.extend());
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return held.transaction({{"LLEN", job.main_key()}}); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return losses > 0; }));
+    EXPECT_THAT(last_loss, ::testing::EndsWith("has ended after max_hold"));
 }
 
 TEST_P(Renewing, ReportsALossBeforeItsReleaseReturnsAlthoughARenewalHangs) {
@@ -239,7 +270,7 @@ TEST_P(Renewing, RejectsOptionsThatItCannotHonor) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "max_hold", [&] { return renewing_guard{std::move(held), {-1s}}; }));
     EXPECT_TRUE(held);
     auto forever = naive_lock{redis, "naive"}.acquire();
-    for (const auto& options : {renewal_options{1s}, reporting()})
+    for (const auto& options : {renewal_options{1ms}, reporting()})
         EXPECT_TRUE(fails_with(errc::invalid_argument, "TTL", [&] {
             return renewing_guard{std::move(forever), options};
         }));
@@ -296,8 +327,7 @@ TEST_P(Renewing, GoesOnAfterTransactionsAndAFailedCommit) {
 TEST_P(Renewing, IsNotStarvedByTransactionsInATightLoop) {
     renewing_guard held{px_lock{redis, "job", {15s}}.acquire()};
     {
-        const fault renewal_rejected{[&] { inspect({"ACL", "SETUSER", "default", "+pexpire"}); }};
-        inspect({"ACL", "SETUSER", "default", "-pexpire"});
+        const auto rejection = renewals_rejected();
         ASSERT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(renewal()) > 0; }));
         std::this_thread::sleep_for(100ms);  // The pause lasts 500 ms.
     }

@@ -79,6 +79,15 @@ TEST_F(SpareThread, IsNotLeftByAGuardThatHasBeenRenewed) {
     EXPECT_TRUE(throughout(1s, [&] { return static_cast<bool>(held); }));
 }
 
+TEST_F(SpareThread, IsLeftByAGuardThatHasOnlyRunTransactions) {
+    auto held = hold(redis);
+    held.transaction({{"INCR", "steps"}});
+    held.commit({{"INCR", "steps"}});
+    std::this_thread::sleep_for(100ms);  // A thread that either call has woken would end meanwhile.
+    held = {};
+    EXPECT_EQ(new_threads().size(), 1U);
+}
+
 TEST_F(SpareThread, ReportsALossAtOnceThatACallHasFound) {
     std::atomic<int> reports{0};
     redis.on_event([&](const event& seen) { reports += seen.type == event::kind::lease_lost ? 1 : 0; });
@@ -137,6 +146,14 @@ TEST_F(SpareThread, IsNotInheritedByAForkedChild) {
         const auto held = hold(redis, 600ms);
         EXPECT_TRUE(throughout(2s, [&] { return static_cast<bool>(held); }));
     }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+TEST_F(SpareThread, ThatHasEndedIsNotJoinedByAForkedChild) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    hold(redis).release();
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return new_threads().empty(); }));
+    child_process child{[&] { hold(connection{server.url()}).release(); }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 

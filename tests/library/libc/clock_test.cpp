@@ -1,5 +1,5 @@
 // Tests that jumps of the wall clock affect neither leases nor timeouts, whereas the time for which the machine is
-// suspended counts against a lease.
+// suspended counts against a lease. The replaced clock also lets a test observe a guard in the middle of a call.
 #include <dlfcn.h>
 
 #include <ctime>
@@ -9,12 +9,18 @@
 namespace {
 
 std::atomic<std::int64_t> seconds_ahead{0}, seconds_suspended{0};
+thread_local const std::function<void()>* on_clock_read = nullptr;
 
 }  // namespace
 
 // Interposes the function of the virtual clock or the C library, for this program and the libraries that it loads.
 extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
     static const auto next = reinterpret_cast<int (*)(clockid_t, timespec*)>(::dlsym(RTLD_NEXT, "clock_gettime"));
+    if (on_clock_read != nullptr) {
+        const auto* const observer = std::exchange(on_clock_read, nullptr);  // It may read the clock itself.
+        (*observer)();
+        on_clock_read = observer;
+    }
     const int result = next(which, now);
     if (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE) now->tv_sec += seconds_ahead.load();
     if (which == CLOCK_BOOTTIME) now->tv_sec += seconds_suspended.load();
@@ -83,6 +89,24 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     const auto held = result.get();
     EXPECT_TRUE(held);
     EXPECT_LT(held.safe_until(), clock::now() + 1'800s);
+}
+
+using FailedCommit = library_fixture;
+
+// Another thread may test a renewing_guard at any moment. Instead of racing with the commit, this test looks whenever
+// the commit reads the clock, which it does before each change of the lease.
+TEST_F(FailedCommit, DoesNotMakeALostGuardTrueForAMoment) {
+    renewing_guard held{px_lock{redis, "thing", {1h}}.acquire()};
+    raw.del(lock_key);
+    std::vector<bool> states{static_cast<bool>(held)};
+    const std::function<void()> record_change = [&] {
+        const bool state = static_cast<bool>(held);
+        if (state != states.back()) states.push_back(state);
+    };
+    on_clock_read = &record_change;
+    EXPECT_THROW(held.commit({{"INCR", "done"}}), lease_lost);
+    on_clock_read = nullptr;
+    EXPECT_THAT(states, ElementsAre(true, false));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The threads of a renewal, a quorum or a lookup: what they inherit, and what happens if they cannot be started.
+// The threads of a renewal, a quorum or a lookup: what they inherit, and what happens if they start late or never.
 #include <dlfcn.h>
 #include <pthread.h>
 
@@ -10,6 +10,15 @@ namespace {
 
 constexpr int plenty_of_threads = 1'000'000;
 thread_local int threads_left = plenty_of_threads;
+thread_local bool is_next_thread_late = false;
+
+using thread_body = std::function<void*()>;
+
+void* start_late(void* argument) {
+    const std::unique_ptr<thread_body> body{static_cast<thread_body*>(argument)};
+    std::this_thread::sleep_for(std::chrono::seconds{3});
+    return (*body)();
+}
 
 }  // namespace
 
@@ -18,7 +27,9 @@ extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attribute
     static const auto real = reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
     if (threads_left == 0) return EAGAIN;
     --threads_left;
-    return real(thread, attributes, start, argument);
+    if (!is_next_thread_late) return real(thread, attributes, start, argument);
+    is_next_thread_late = false;
+    return real(thread, attributes, start_late, new thread_body{[=] { return start(argument); }});
 }
 
 namespace tranca::testing {
@@ -41,6 +52,15 @@ protected:
         const renewing_guard held{px_lock{observed, "thing", {3s}}.acquire()};
         EXPECT_TRUE(eventually(generous_timeout, [&] { return has_renewed.load(); }));
     }
+
+    /// Returns a guard whose first renewal was due 200 ms ago, and whose second thread therefore waits for a loss.
+    [[nodiscard]] renewing_guard hold_past_first_renewal() {
+        renewing_guard held{px_lock{redis, "thing", {4s, 1s}}.acquire(), {0s, [this](auto&) { is_lost = true; }}};
+        std::this_thread::sleep_for(1'200ms);
+        return held;
+    }
+
+    std::atomic<bool> is_lost{false};
 };
 
 TEST_F(RenewalThread, ThatCannotStartLeavesNoLockBehind) {
@@ -52,6 +72,25 @@ TEST_F(RenewalThread, ThatCannotStartLeavesNoLockBehind) {
         threads_left = plenty_of_threads;
         EXPECT_THAT(raw.keys(), IsEmpty());
     }
+}
+
+TEST_F(RenewalThread, ThatSleepsDoesNotDelayARelease) {
+    auto held = hold_past_first_renewal();
+    EXPECT_TRUE(takes_between(0ms, 400ms, [&] { held.release(); }));
+}
+
+TEST_F(RenewalThread, ThatStartsLateDoesNotDelayARelease) {
+    is_next_thread_late = true;
+    auto held = hold_past_first_renewal();
+    EXPECT_TRUE(takes_between(0ms, 400ms, [&] { held.release(); }));
+}
+
+TEST_F(RenewalThread, ThatStartsLateDoesNotDelayOnLost) {
+    is_next_thread_late = true;
+    auto held = hold_past_first_renewal();
+    raw.del(lock_key);
+    EXPECT_FALSE(held.extend());
+    EXPECT_TRUE(eventually(400ms, [&] { return is_lost.load(); }));
 }
 
 TEST_F(RenewalThread, IsNotStartedForAShortHoldAfterTheFirst) {
@@ -68,6 +107,19 @@ TEST_F(RenewalThread, BlocksSignalsExceptThoseOfACrash) {
     for (const int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS})
         EXPECT_EQ(::sigismember(&blocked, number), 0) << number;
     EXPECT_EQ(::sigismember(&blocked, SIGTERM), 1);
+}
+
+TEST_F(RenewalThread, ReportsALossWithTheSignalMaskOfItsCreator) {
+    sigset_t blocked{};
+    ::sigfillset(&blocked);
+    redis.on_event([&](const event& seen) {
+        if (seen.type == event::kind::lease_lost) ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+    });
+    renewing_guard held{px_lock{redis, "thing"}.acquire()};
+    raw.del(lock_key);
+    EXPECT_FALSE(held.extend());
+    held.release();
+    EXPECT_EQ(::sigismember(&blocked, SIGTERM), 0);
 }
 
 TEST_F(RenewalThread, IsNotPinnedToTheCpuOfItsCreator) {
