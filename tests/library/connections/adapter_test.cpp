@@ -1,5 +1,6 @@
 // Connections that forward to the application's pool or client. primitives_test.cpp runs each primitive on them.
 #include "library/fixtures/library_fixture.hpp"
+#include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -39,6 +40,7 @@ TEST_F(PoolAdapter, ReportsAnEmptyPoolAsNotSent) {
         EXPECT_EQ(failure.reason(), errc::connect_failed);
         EXPECT_FALSE(failure.in_doubt());
     }
+    EXPECT_THAT(error_of([&] { throwing.connect(); }).what(), HasSubstr("exhausted"));
 }
 
 TEST_F(PoolAdapter, SkipsClosedContextsWhateverThePoolLeavesInErrno) {
@@ -134,6 +136,16 @@ TEST_F(PoolAdapter, SkipsContextsThatThePoolHasFailedToRepairDuringAnOutage) {
     EXPECT_TRUE(fails_with(errc::connect_failed, [&] { repairing.connect(); }));
     server.start_again();
     EXPECT_NO_THROW(repairing.connect());
+}
+
+TEST_F(PoolAdapter, LetsThePoolReplaceAContextWhoseServerWasDemoted) {
+    context_pool single{proxy.where(), 1};
+    const connection own{single.adapter()};
+    own.connect();
+    const auto replica = demoted(server);
+    proxy.redirect(empty_server(1).tcp());
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return own.command({"INCR", "a"}); }));
+    EXPECT_EQ(own.command({"INCR", "a"}).integer(), 1);
 }
 
 TEST_F(PoolAdapter, CanBeDeclaredSingleThreaded) {
@@ -267,6 +279,37 @@ TEST_F(CommandFunction, DoesNotRaiseSigpipe) {
         EXPECT_EQ(lock.acquire().release(), release_result::released);
     }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+TEST_F(CommandFunction, DoesNotLeaveSigpipeBlocked) {
+    const recorded_signal sigpipe{SIGPIPE};
+    forwarding.command({"PING"});
+    std::raise(SIGPIPE);
+    EXPECT_TRUE(sigpipe.has_arrived());
+}
+
+TEST_F(CommandFunction, KeepsASigpipePendingOnlyIfItIsTheApplications) {
+    const auto is_pending_after_a_command = [&] {
+        forwarding.command({"PING"});
+        sigset_t pending;
+        ::sigpending(&pending);
+        return ::sigismember(&pending, SIGPIPE) == 1;
+    };
+    const signals_blocked blocked;
+    after_command = [](auto, auto) { std::raise(SIGPIPE); };
+    EXPECT_FALSE(is_pending_after_a_command());
+    std::raise(SIGPIPE);
+    EXPECT_TRUE(is_pending_after_a_command());
+}
+
+TEST_F(CommandFunction, IsTestedBeforeATransactionOnlyIfItWasIdle) {
+    auto held = lock.acquire();
+    std::vector<std::string> sent;
+    after_command = [&](auto name, auto) { sent.emplace_back(name); };
+    held.transaction({{"INCR", "a"}});
+    std::this_thread::sleep_for(200ms);
+    held.commit({{"INCR", "a"}});
+    EXPECT_THAT(sent, ElementsAre("EVAL", "GET", "EVAL"));
 }
 
 TEST_F(CommandFunction, DoesNotBlockOtherThreads) {

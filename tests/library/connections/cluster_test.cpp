@@ -108,6 +108,15 @@ TEST_F(RealCluster, AppliesNothingOfACommitThatRecreatesAKeyInAMigratingSlot) {
     EXPECT_EQ(to.command({"GET", name}), "new");
 }
 
+TEST_F(RealCluster, AppliesACommitThatUsesEachKeyOnceInAMigratingSlot) {
+    auto held = px_lock{redis, name}.acquire();
+    redis.command({"SET", name, "old"});
+    set.begin_move(slot, from, to);
+    EXPECT_NO_THROW(held.commit({{"SET", name, "new"}}));
+    set.end_move(slot, from, to);
+    EXPECT_EQ(to.command({"GET", name}), "new");
+}
+
 TEST_F(RealCluster, ServesAWaiterWhoseSlotHasMoved) {
     expect_handover_to_blocked_waiter(fifo_lock{redis, name}, from, [&] { move_elsewhere(name); });
 }
@@ -227,6 +236,20 @@ TEST_F(FakeCluster, DoesNotRepeatARedirectedCommandWhoseReplyIsLost) {
     other.reply_with(always("", ending::reset));
     EXPECT_TRUE(error_of([&] { return redis.command({"INCR", "moved"}); }).in_doubt());
     EXPECT_EQ(other.commands("INCR"), 1U);
+}
+
+// Without MULTI, the server has run the command, which a second attempt would apply again.
+TEST_F(FakeCluster, DoesNotRepeatATransactionWhoseMultiWasRedirected) {
+    owner.reply_with([target = other.where().text()](const seen_command& command) {
+        return fake_reply{command.text() == "INCR key" ? ":1\r\n" : "-MOVED 1 " + target + "\r\n"};
+    });
+    EXPECT_TRUE(error_of([&] { return redis.transaction({{"INCR", "key"}}); }).in_doubt());
+    EXPECT_EQ(other.commands("INCR"), 0U);
+}
+
+TEST_F(FakeCluster, ReportsWhyItCannotReadItsFirstMap) {
+    announce(seed, "-NOPERM no permissions\r\n");
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return reached(); }));
 }
 
 TEST_F(FakeCluster, ReportsRedirectsThatLeadNowhere) {

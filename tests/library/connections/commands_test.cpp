@@ -57,5 +57,11 @@ TEST_F(KeysOfCommand, AreThoseThatRedisReports) {
     }
 }
 
+TEST_F(KeysOfCommand, AreNeitherPasswordsNorValues) {
+    EXPECT_THAT(keys_of({"AUTH", "s3cret"}), IsEmpty());
+    EXPECT_THAT(keys_of({"MSETEX", "2", "a", "1", "b", "2", "EX", "9"}), ElementsAre("a", "b"));
+    EXPECT_THAT(keys_of({"EVAL", "a script without a number of keys"}), IsEmpty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

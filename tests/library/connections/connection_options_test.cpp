@@ -66,6 +66,7 @@ TEST(ConnectionOptions, InAnUnusableUrlAreRejectedWithoutThePassword) {
     expect_rejection("redis-cluster://a?sentinel_password=s3cret", "need sentinels");
     expect_rejection("redis://a?sentinel_password=s3cret", "need sentinels");
     expect_rejection("redis://:s3cret@a?check_every=5", "check_every");
+    expect_rejection("redis://:s3cret@a?check_every=9223372036854775807s", "too long");
 }
 
 TEST(ConnectionOptions, AreRejectedIfTheyAreIncompleteOrContradictory) {
@@ -80,6 +81,7 @@ TEST(ConnectionOptions, AreRejectedIfTheyAreIncompleteOrContradictory) {
     EXPECT_TRUE(rejects("port", {.cluster = without_port}));
     EXPECT_TRUE(rejects("host", {.sentinels = without_host, .master_name = "m"}));
     EXPECT_TRUE(rejects("max_connections", {.max_connections = 0, .cluster = seeds}));
+    EXPECT_TRUE(rejects("set together", {.tls = tls_options{.certificate = "client.pem"}}));
     EXPECT_TRUE(rejects("check_every", {.check_every = 0ms}));
     EXPECT_TRUE(rejects("check_every", {.cluster = seeds, .check_every = -1s}));
 }

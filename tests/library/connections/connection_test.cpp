@@ -323,7 +323,41 @@ TEST_F(Connection, TimesOutOnScheduleDespiteSignals) {
     EXPECT_GT(storm.count(), 0U);
 }
 
-TEST_F(Connection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
+TEST_F(Connection, IsNotInheritedByOtherPrograms) {
+    connection from_factory{[&] { return plain_context(server.tcp()).release(); }};
+    EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC);
+    EXPECT_EQ(::fcntl(socket_of(from_factory), F_GETFD), FD_CLOEXEC);
+}
+
+TEST_F(Connection, LeavesNoDescriptorBehind) {
+    const auto before = open_descriptors();
+    connection{server.url()}.connect();
+    EXPECT_EQ(open_descriptors(), before);
+}
+
+TEST_F(Connection, NamesItsServerIfARequestIsUnanswered) {
+    const connection own{options_for(proxy.where(), 500ms)};
+    const auto get = [&] { return own.command("GET", "a"); };
+    proxy.swallow_reply("GET");
+    EXPECT_TRUE(fails_with(errc::connection_lost, proxy.where().text(), get));
+    proxy.hold("GET");
+    EXPECT_TRUE(fails_with(errc::timeout, proxy.where().text(), get));
+}
+
+// A first timeout may be the fault of one socket, whereas further ones point to the server.
+TEST_F(Connection, RetriesATimeoutUnlessThePreviousOperationHasTimedOut) {
+    const px_lock lock{connection{options_for(proxy.where(), 500ms)}, "thing"};
+    const auto requests_until_it_gives_up = [&] {
+        proxy.forget_commands();
+        EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.extend("slow-token"); }));
+        return proxy.commands("EVAL");
+    };
+    proxy.delay_replies(1'000ms, matching_regex("slow-token"));
+    EXPECT_EQ(requests_until_it_gives_up(), 2U);
+    EXPECT_EQ(requests_until_it_gives_up(), 1U);
+    EXPECT_FALSE(lock.extend("prompt-token"));
+    EXPECT_EQ(requests_until_it_gives_up(), 2U);
+}
 
 TEST_F(Connection, NamesTheRemedyIfABlockingCommandTimesOut) {
     const connection impatient{options_for(proxy.where(), 200ms)};
@@ -360,6 +394,15 @@ TEST_F(Connection, CallsItsFactoryAgainAfterAFailure) {
     EXPECT_EQ(calls, 2);
 }
 
+TEST_F(Connection, ReportsTheFailureOfItsFactoryAsNotSent) {
+    const connection throwing{[]() -> redisContext* { throw std::runtime_error{"no vault"}; }};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "no vault", [&] { throwing.connect(); }));
+    const connection doubting{[]() -> redisContext* { throw doubtful(errc::authentication); }};
+    const auto failure = error_of([&] { return doubting.command("INCR", "a"); });
+    EXPECT_EQ(failure.reason(), errc::authentication);
+    EXPECT_FALSE(failure.in_doubt());
+}
+
 class BorrowedContext : public library_fixture {
 protected:
     [[nodiscard]] reply run(const char* command) {
@@ -385,6 +428,22 @@ TEST_F(BorrowedContext, NeverMistakesAnUnreadReplyForAGrant) {
     ::redisBufferWrite(context.get(), nullptr);
     EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
     EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr) << "the application must not get our replies either";
+}
+
+// The first of these replies is a string, like the ECHO with which a request begins.
+TEST_F(BorrowedContext, NeverMistakesAnUnreadStringForItsEcho) {
+    lock.acquire().abandon();
+    ::redisAppendCommand(context.get(), "ECHO mine");
+    ::redisAppendCommand(context.get(), "SET a 1");
+    ::redisBufferWrite(context.get(), nullptr);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
+    EXPECT_THAT(context->errstr, HasSubstr("must be reconnected"));
+}
+
+TEST_F(BorrowedContext, EndsAWaitWhenItBreaks) {
+    raw.set(lock_key, "another holder");
+    const auto breaker = call_after(200ms, [&] { proxy.reset_connections(); });
+    EXPECT_TRUE(takes_between(100ms, 2s, [&] { EXPECT_TRUE(thrown_by([&] { return lock.try_acquire_for(5s); })); }));
 }
 
 TEST_F(BorrowedContext, UsesItsOwnTimeout) {

@@ -48,10 +48,18 @@ TEST_F(Reply, IteratorKeepsTheArrayAlive) {
     EXPECT_EQ(position->integer(), 2);
 }
 
+TEST_F(Reply, IteratorsAreEqualAtTheSameElement) {
+    const auto array = evaluate("{1}");
+    EXPECT_FALSE(array.begin() == array.end());
+    EXPECT_TRUE(std::next(array.begin()) == array.end());
+}
+
 TEST_F(Reply, AccessorsSayWhatArrivedInstead) {
     EXPECT_EQ(complaint_of([&] { return evaluate("nil").text(); }), "expected a string, but got nil");
     EXPECT_EQ(complaint_of([&] { return evaluate("7").text(); }), "expected a string, but got the integer 7");
     EXPECT_EQ(complaint_of([&] { return evaluate("'s3cret'").integer(); }), "expected an integer, but got a string");
+    EXPECT_EQ(complaint_of([&] { return evaluate("{ok = '1'}").integer(); }),
+              "expected an integer, but got the status 1");
     EXPECT_EQ(complaint_of([&] { return redis.command("PING").succeeded(); }),
               "expected OK, nil, 1 or 0, but got the status PONG");
     EXPECT_EQ(complaint_of([&] { return evaluate("{1, 2}")[2]; }),

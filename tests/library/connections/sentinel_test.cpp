@@ -145,6 +145,13 @@ TEST_F(FakeSentinels, CannotLeadBackWithAStaleMinority) {
     EXPECT_EQ(reached_after_check(), "new");
 }
 
+TEST_F(FakeSentinels, AreBelievedIfAMajorityHasLostItsEpoch) {
+    all_reply(naming(old_master, 2));
+    EXPECT_EQ(reached(), "old");
+    all_reply(naming(new_master, 1));
+    EXPECT_EQ(reached_after_check(), "new");
+}
+
 TEST_F(FakeSentinels, AreAskedOnceBeforeABurstAndNeverWhileIdle) {
     redis = connection{url + "?check_every=2s"};
     EXPECT_EQ(reached(), "old");
@@ -190,6 +197,15 @@ TEST_F(FakeSentinels, DelayOnlyOneCheckIfAMinorityHangs) {
     first.reply_with(always(""));
     EXPECT_TRUE(throughout(15s, [&] { return reached_after_check() == "old"; }));
     EXPECT_EQ(first.commands(matching_regex("GET-MASTER")), 2U);
+}
+
+TEST_F(FakeSentinels, NeverReceiveTheFetchedPasswordOfTheServers) {
+    auto options = connection_options::parse(url);
+    options.fetch_password = [] { return "s3cret"; };
+    redis = connection{options};
+    EXPECT_EQ(reached(), "old");
+    EXPECT_EQ(old_master.commands(matching_regex("s3cret")), 1U);
+    EXPECT_EQ(first.commands("AUTH"), 0U);
 }
 
 TEST_F(FakeSentinels, LeaveNoCommandInDoubt) {

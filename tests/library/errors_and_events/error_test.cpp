@@ -112,6 +112,11 @@ TEST(Error, WhatContainsTheTextAndTheMessageOfItsCode) {
     EXPECT_FALSE(failure.in_doubt());
 }
 
+TEST(Error, DoesNotRepeatTheMessageOfItsCodeIfItQuotesAnother) {
+    const error cause{errc::timeout, "GET"};
+    EXPECT_STREQ(error(errc::timeout, cause.what()).what(), cause.what());
+}
+
 TEST(Error, CopyOutlivesOriginal) {
     auto original = std::make_unique<error>(errc::moved, "GET", effect::in_doubt);
     const error copy = *original;
@@ -180,6 +185,8 @@ TEST(ErrorReply, GenericErrorIsClassifiedByItsMessage) {
         // The server echoes the client's input, which must not be mistaken for an error prefix.
         {"ERR unknown command 'x-ASK', with args beginning with: 'to-BUSY' ", errc::server},
         {"ERR unknown command '-OOM ', with args beginning with: ", errc::server},
+        {"ERR unknown command 'x', with args beginning with: OOM ", errc::server},
+        {"ERR unknown command 'invalid password'", errc::server},
     });
 }
 
@@ -199,6 +206,18 @@ TEST(ErrorReply, ProxyErrorIsTemporaryUnlessCommandIsInvalid) {
         {"ERR server connection close", errc::unavailable},              // predixy
         {"ERR max concurrent connections exceeded", errc::max_clients},  // Upstash
     });
+}
+
+TEST(ErrorReply, IsSearchedOnlyForWholeWords) {
+    EXPECT_TRUE(contains_words("Backend", "backend"));
+    EXPECT_TRUE(contains_words("no backend, sorry", "backend"));
+    EXPECT_FALSE(contains_words("mybackend", "backend"));
+    EXPECT_FALSE(contains_words("backends", "backend"));
+}
+
+TEST(ErrorReply, OfProtectedModeRejectsTheWholeConnection) {
+    EXPECT_TRUE(rejects_connection("DENIED Redis is running in protected mode because protected mode is enabled"));
+    EXPECT_FALSE(rejects_connection("DENIED by the application's script"));
 }
 
 TEST(ErrorReply, AbortedTransactionNamesTheReason) {
