@@ -470,7 +470,10 @@ TYPED_TEST(Lease, OutlastsItsTtlIfItIsExtended) {
 TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
     this->proxy.delay_replies(600ms);
     const auto brief = this->make_on(this->proxied, {.ttl = 10s, .margin = 9'500ms});
-    EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return brief.try_acquire(); }));
+    const auto failure = error_of([&] { return brief.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_THAT(failure.what(), HasSubstr("lease had expired"));
+    EXPECT_FALSE(failure.in_doubt());
     EXPECT_TRUE(this->is_free());
 }
 

@@ -342,12 +342,24 @@ TEST_P(Renewing, StopsWhenItIsDetached) {
     EXPECT_TRUE(eventually(2 * ttl, [&] { return !is_locked(job); }));
 }
 
+TEST_P(Renewing, StopsWhenItIsAbandoned) {
+    renewing_guard held{job.acquire()};
+    EXPECT_FALSE(held.is_released());
+    held.abandon();
+    const auto now = clock::now();
+    EXPECT_LT(held.safe_until(), now);
+    held = {};
+    EXPECT_TRUE(is_locked(job));
+    EXPECT_TRUE(eventually(2 * ttl, [&] { return !is_locked(job); }));
+}
+
 TEST_P(Renewing, NeedsNoThreadForABusyLockOrOneWithoutATtl) {
     const auto taken = rival.acquire();
     const auto threads = thread_count();
     renewing_guard busy{job.try_acquire()};
     const renewing_guard forever{naive_lock{redis, "naive"}.acquire()};
     EXPECT_TRUE(busy.empty() && !busy && forever);
+    EXPECT_THROW(busy.transaction({{"INCR", "done"}}), lease_lost);
     EXPECT_THROW(busy.commit({{"INCR", "done"}}), lease_lost);
     EXPECT_EQ(thread_count(), threads);
 }

@@ -53,6 +53,16 @@ TEST_F(Guard, WakesAWaiterWhenItSendsAReleaseOrCommitAndAgainAtTheReply) {
     }
 }
 
+TEST_F(Guard, DoesNotTrustAReplyThatItsScriptCannotGive) {
+    auto held = lock.acquire();
+    const fake_server odd{always(":2\r\n")};
+    proxy.redirect(odd.where());
+    proxy.reset_connections();
+    EXPECT_TRUE(fails_with(errc::protocol, [&] { return held.extend(); }));
+    EXPECT_TRUE(error_of([&] { return held.commit({{"INCR", "a"}}); }).in_doubt());
+    EXPECT_FALSE(held);
+}
+
 TEST_F(Guard, DoesNotTrustACommitThatLacksAReply) {
     const fake_server odd{[](const seen_command& command) {
         if (command.text().ends_with("INCR b")) return fake_reply{"*2\r\n*1\r\n:1\r\n:1\r\n"};

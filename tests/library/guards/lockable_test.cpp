@@ -107,6 +107,17 @@ TEST_F(Lockable, StaysBusyForOtherThreadsAfterItsLeaseIsLost) {
     EXPECT_EQ(raw.get("lock:thing"), successor.owner_token());
 }
 
+// Otherwise, the next thread's attempt could overtake the release and find the lock busy.
+TEST_F(Lockable, KeepsOtherThreadsFromRedisUntilItsReleaseIsAnswered) {
+    thing.lock();
+    proxy.hold("EVAL");
+    const auto unlocker = in_background([&] { thing.unlock(); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_FALSE(thing.try_lock());
+    EXPECT_EQ(proxy.commands("SET"), 1U);
+    proxy.forward_held();
+}
+
 TEST_F(Lockable, RequiresThatTheCallingThreadHoldsTheLock) {
     EXPECT_THROW(thing.require(), lease_lost);
     const std::lock_guard held{thing};
@@ -232,6 +243,15 @@ TEST_F(LockableOnTheHeap, FreesItsConnection) {
     mutex->unlock();
     mutex.reset();
     EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_open() == 0; }));
+}
+
+// exit() may destroy it through a static pointer while a worker is in its critical section.
+TEST_F(LockableOnTheHeap, LeavesTheLeaseOfAnotherThreadToExpire) {
+    auto mutex = std::make_unique<lockable>(px_lock{redis, "thing", {1s}});
+    run_on_threads(1, [&] { mutex->lock(); });
+    mutex.reset();
+    EXPECT_EQ(raw.exists(lock_key), 1);
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists(lock_key) == 0; }));
 }
 
 }  // namespace

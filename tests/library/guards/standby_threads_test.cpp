@@ -176,5 +176,16 @@ TEST_F(LockableGap, IsATenthOfTheHoldUpToTenMilliseconds) {
     }
 }
 
+TEST_F(LockableGap, DoesNotSlowDownShortHolds) {
+    lockable adapter{px_lock{redis, "thing"}};
+    const auto hold_often = [&] {
+        for (int i = 0; i < 25; ++i) {
+            const std::lock_guard held{adapter};
+            std::this_thread::sleep_for(1ms);
+        }
+    };
+    EXPECT_TRUE(takes_between(100ms, 800ms, [&] { run_on_threads(4, hold_often); })) << "gaps of 10 ms take a second";
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -22,5 +22,13 @@ TEST_F(FailureMode, NaiveLockStaysHeldAfterACrash) {
     EXPECT_TRUE(is_free_after_a_crash(timeout_lock{redis, "second"}));
 }
 
+// The unanswered SETNX may still take the lock, and the thread would then wait forever for its own key.
+TEST_F(NaiveLock, EndsAWaitIfAnAttemptIsInDoubt) {
+    raw.set("lock:thing", "another holder");
+    const naive_lock lock{connection{options_for(proxy.where(), 500ms)}, "thing"};
+    proxy.hold(nth(2, "SETNX"));
+    EXPECT_TRUE(error_of([&] { return lock.try_acquire_for(2s); }).in_doubt());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -57,6 +57,7 @@ TEST(CeilMilliseconds, RoundsUp) {
 }
 
 TEST(RequirePositive, AcceptsOneMillisecondToOneHundredYears) {
+    EXPECT_EQ(longest_duration, 100 * 365 * 24h);
     EXPECT_NO_THROW(require_positive(1ms, "ttl"));
     EXPECT_NO_THROW(require_positive(longest_duration, "ttl"));
     EXPECT_NO_THROW(require_not_negative(0ms, "ttl"));
@@ -66,6 +67,11 @@ TEST(RequirePositive, AcceptsOneMillisecondToOneHundredYears) {
         EXPECT_THAT(failure.text(), HasSubstr("ttl (" + std::to_string(value.count()) + " ms)"));
     }
     EXPECT_THAT(error_of([] { require_not_negative(-1ms, "wait"); }).text(), HasSubstr("wait (-1 ms)"));
+}
+
+TEST(Timespan, SaturatesOnOverflow) {
+    EXPECT_EQ(timespan{std::chrono::seconds::max()}.count(), milliseconds::max().count());
+    EXPECT_EQ(timespan{std::chrono::seconds::min()}.count(), milliseconds::min().count());
 }
 
 TEST(DeadlineAfter, SaturatesOnOverflow) {

@@ -47,5 +47,12 @@ TEST_F(TimeoutLock, DoesNotProlongAnExpiringKey) {
     EXPECT_TRUE(timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s));
 }
 
+TEST_F(TimeoutLock, ReleasesItsKeyIfItsTtlIsRejected) {
+    const acl_user user{server, "app", {"~*", "+@all", "-expire", "-pexpire"}};
+    const timeout_lock lock{connection{user.url()}, "thing"};
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return lock.try_acquire(); }));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

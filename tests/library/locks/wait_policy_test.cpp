@@ -73,5 +73,9 @@ TEST(PollSchedule, StaysShortForLongerInAFifoLock) {
     EXPECT_GE(polling.fifo_pause_after(1s), 10ms);
 }
 
+TEST(PollSchedule, RejectsAMaxPollOfZero) {
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "max_poll", [] { return poll_schedule{1ms, 0ms}; }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

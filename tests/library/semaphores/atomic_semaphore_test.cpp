@@ -82,5 +82,22 @@ TEST_F(PermitHolders, NameTheKeyInAnError) {
     EXPECT_TRUE(fails_with(errc::wrong_type, calls.main_key(), [&] { return calls.holders(); }));
 }
 
+using SemaphoreWaiters = library_fixture;
+
+// Each success allows one more concurrent attempt, so that 15 threads need about five round trips instead of 15.
+TEST_F(SemaphoreWaiters, TakeFreePermitsConcurrently) {
+    constexpr int limit = 15;
+    const atomic_semaphore permits{proxied, "thing", limit, {1min}};
+    for (int i = 0; i < limit; ++i)
+        permits.acquire().abandon();
+    std::vector<checked_future<void>> waiters;
+    for (int i = 0; i < limit; ++i)
+        waiters.push_back(in_background([&] { permits.acquire().abandon(); }));
+    std::this_thread::sleep_for(200ms);
+    proxy.delay_replies(100ms, "EVAL");
+    raw.flush();
+    EXPECT_TRUE(takes_between(300ms, 1s, [&] { waiters.clear(); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -40,8 +40,9 @@ TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
 
 TEST_F(HelperLock, MakesTheSemaphoreBusyAfterItsWait) {
     raw.set("lock:thing", "another", 60s);
-    const guarded_semaphore permits{redis, "thing", 1, {}, {.wait = 50ms}};
+    const guarded_semaphore permits{proxied, "thing", 1, {}, {.wait = 50ms}};
     EXPECT_TRUE(takes_between(50ms, 1s, [&] { EXPECT_TRUE(permits.try_acquire().empty()); }));
+    EXPECT_LE(proxy.commands("SET"), 20U) << "the pause grows to between 4 and 8 ms";
 }
 
 TEST_F(HelperLock, AdmitsABurstOverASlowLink) {
@@ -116,7 +117,7 @@ TEST_F(HelperLock, FailsAnAttemptWhosePermitExpiresDuringItsRelease) {
 
 TEST_F(HelperLock, GivesASecondChanceIfThePermitExpiresDuringItsRelease) {
     connection own{options_for(proxy.where(), 1s)};
-    const guarded_semaphore permits{own, "thing", 1, {500ms}};
+    const guarded_semaphore permits{own, "thing", 1, {10s, 9'500ms}};  // The expired permit has to be released first.
     permits.acquire().release();
     proxy.hold(matching_regex("^EVAL[^]* lock:thing"));
     EXPECT_TRUE(takes_between(1s, 2s, [&] { EXPECT_TRUE(permits.try_acquire_for(0s)); }));
@@ -145,6 +146,20 @@ TEST_F(HelperLockWithoutTtl, IsFoundAndFreedThroughAPxLock) {
     EXPECT_EQ(holder.remaining, std::nullopt);
     EXPECT_EQ(helper.release(holder.owner_token), release_result::released);
     EXPECT_FALSE(calls.try_acquire().empty());
+}
+
+using GuardedSemaphore = library_fixture;
+
+// An attempt that ends without a permit is checked again if the client may have sent it twice. To get that far, the
+// semaphore has to fill up after the attempt has counted its holders.
+TEST_F(GuardedSemaphore, KeepsItsLimitThroughAClientThatMayResend) {
+    guard rival;
+    const connection forwarding{function_adapter([&](const auto& command, auto) {
+        if (command.front() == "SET") rival = guarded_semaphore{redis, "thing", 1}.acquire();
+        return redis.command(command);
+    })};
+    EXPECT_TRUE(guarded_semaphore(forwarding, "thing", 1).try_acquire().empty());
+    EXPECT_TRUE(rival);
 }
 
 }  // namespace
