@@ -302,7 +302,7 @@ TEST_F(CommandFunction, KeepsASigpipePendingOnlyIfItIsTheApplications) {
     EXPECT_TRUE(is_pending_after_a_command());
 }
 
-TEST_F(CommandFunction, IsTestedBeforeATransactionOnlyIfItWasIdle) {
+TEST_F(CommandFunction, IsProbedBeforeATransactionOnlyAfter100MsOfIdleness) {
     auto held = lock.acquire();
     std::vector<std::string> sent;
     after_command = [&](auto name, auto) { sent.emplace_back(name); };

@@ -124,11 +124,6 @@ TEST_F(EventDetails, OmitAnOwnerTokenThatTheClientOfTheApplicationQuotes) {
                 AllOf(HasSubstr("cannot send"), Not(HasSubstr(held.owner_token().substr(0, 16)))));
 }
 
-TEST_F(EventDetails, OmitATokenWhereverItBegins) {
-    for (const std::string before : {"", "x", "xx"})
-        EXPECT_EQ(without_tokens(before + random_token() + "@host"), before + "...@host");
-}
-
 TEST_F(EventDetails, OmitAPasswordThatTheServerQuotes) {
     const fake_server quoting{always_error("WRONGPASS s3cret is wrong")};
     const connection own{"redis://:s3cret@" + quoting.where().text()};

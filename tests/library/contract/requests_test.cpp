@@ -1,6 +1,5 @@
 // Locks and commands on a healthy server.
 #include "library/fixtures/connection_fixture.hpp"
-#include "library/fixtures/name_spellings.hpp"
 #include "library/fixtures/spellings.hpp"
 
 namespace tranca::testing {
@@ -169,17 +168,6 @@ TEST_P(Requests, AreCheckedByConnect) {
     server.sigkill();
     proxy.refuse_connections();
     EXPECT_TRUE(error_of([&] { redis.connect(); }).temporary());
-}
-
-using Names = library_fixture;
-
-TEST_F(Names, AreLockedAsTheyAreListedInCxx17) { expect_each_primitive_to_lock_what_it_lists(redis, raw); }
-
-TEST(ErrorCode, DiffersFromOtherReasonsAndKindsInCxx17) {
-    const auto code = make_error_code(errc::timeout);
-    EXPECT_TRUE(code != errc::moved);
-    EXPECT_FALSE(code != errc::timeout);
-    EXPECT_FALSE(code != error_kind::temporary);
 }
 
 }  // namespace

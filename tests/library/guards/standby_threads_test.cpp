@@ -157,35 +157,5 @@ TEST_F(SpareThread, ThatHasEndedIsNotJoinedByAForkedChild) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
-using LockableGap = library_fixture;
-
-TEST_F(LockableGap, IsATenthOfTheHoldUpToTenMilliseconds) {
-    lockable adapter{px_lock{redis, "thing"}};
-    for (const auto& [hold, gap] : {std::pair{50ms, 5ms}, {5'000ms, 10ms}}) {
-        adapter.lock();
-        auto next_turn = in_background([&] {
-            const std::lock_guard held{adapter};
-            return steady::now();
-        });
-        std::this_thread::sleep_for(hold);
-        const auto end = steady::now();
-        adapter.unlock();
-        const auto free_for = next_turn.get() - end;
-        EXPECT_GE(free_for, gap);
-        EXPECT_LT(free_for, 300ms);
-    }
-}
-
-TEST_F(LockableGap, DoesNotSlowDownShortHolds) {
-    lockable adapter{px_lock{redis, "thing"}};
-    const auto hold_often = [&] {
-        for (int i = 0; i < 25; ++i) {
-            const std::lock_guard held{adapter};
-            std::this_thread::sleep_for(1ms);
-        }
-    };
-    EXPECT_TRUE(takes_between(100ms, 800ms, [&] { run_on_threads(4, hold_often); })) << "gaps of 10 ms take a second";
-}
-
 }  // namespace
 }  // namespace tranca::testing

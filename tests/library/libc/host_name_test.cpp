@@ -17,7 +17,7 @@ namespace {
 
 using LocalHostName = library_fixture;
 
-TEST_F(LocalHostName, AppearsInAnOwnerTokenWithoutSeparators) {
+TEST_F(LocalHostName, AppearsInAnOwnerTokenWithUnusualCharactersReplaced) {
     const auto held = px_lock{redis, "thing"}.acquire();
     EXPECT_EQ(held.owner_token().substr(32), "@az-AZ.09______:" + std::to_string(::getpid()));
 }

@@ -83,5 +83,10 @@ TEST(Fence, RejectsInvalidStreamId) {
         EXPECT_THROW(static_cast<void>(fence_of(text)), error) << text;
 }
 
+TEST(OwnerToken, IsOmittedFromAMessageWhereverItBegins) {
+    for (const std::string before : {"", "x", "xx"})
+        EXPECT_EQ(without_tokens(before + random_token() + "@host"), before + "...@host");
+}
+
 }  // namespace
 }  // namespace tranca::testing
