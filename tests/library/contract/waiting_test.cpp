@@ -140,6 +140,17 @@ TEST_P(Waiting, NewThreadFailsFastWhileParkedOnesSurviveAnOutage) {
         EXPECT_TRUE(each.get());
 }
 
+TEST_P(Waiting, ParkedThreadSurvivesAnOutageInWhichItMakesItsFirstAttempt) {
+    auto front = start([&] { return lock.try_acquire_for(1s); });
+    start_waiting(lock);
+    auto outage = disk_error(server);
+    EXPECT_TRUE(fails_with(errc::misconf, [&] { return front.get(); }));
+    std::this_thread::sleep_for(200ms);
+    outage.end();
+    inspect({"DEL", lock.main_key()});
+    EXPECT_TRUE(waits.back().get());
+}
+
 TEST_P(Waiting, ParkedThreadsEndAtAPermanentError) {
     for (int i = 0; i < 3; ++i)
         start_waiting(lock);

@@ -247,11 +247,16 @@ TEST_F(LockableOnTheHeap, FreesItsConnection) {
 
 // exit() may destroy it through a static pointer while a worker is in its critical section.
 TEST_F(LockableOnTheHeap, LeavesTheLeaseOfAnotherThreadToExpire) {
-    auto mutex = std::make_unique<lockable>(px_lock{redis, "thing", {1s}});
-    run_on_threads(1, [&] { mutex->lock(); });
-    mutex.reset();
-    EXPECT_EQ(raw.exists(lock_key), 1);
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists(lock_key) == 0; }));
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const auto is_locked = [&] { return redis.command("EXISTS", lock_key).integer() == 1; };
+    child_process child{[&] {
+        auto mutex = std::make_unique<lockable>(px_lock{redis, "thing", {1s}});
+        run_on_threads(1, [&] { mutex->lock(); });
+        mutex.reset();  // Leaks a socket and a thread on purpose, which is why this runs in a child.
+        EXPECT_TRUE(is_locked());
+        EXPECT_TRUE(eventually(generous_timeout, std::not_fn(is_locked)));
+    }};
+    EXPECT_EQ(child.wait(1min), exited(0));
 }
 
 using LockableGap = library_fixture;

@@ -6,8 +6,9 @@
 #include "library/fixtures/library_fixture.hpp"
 
 // The library reads the name only once, so all tests of this program get this one. Its last six characters are the
-// neighbors of the digits and letters in ASCII.
-extern "C" int gethostname(char* name, std::size_t size) noexcept {
+// neighbors of the digits and letters in ASCII. With _FORTIFY_SOURCE, clang would reject a function named gethostname.
+int fake_host_name(char* name, std::size_t size) noexcept __asm__("gethostname");
+int fake_host_name(char* name, std::size_t size) noexcept {
     std::snprintf(name, size, "az-AZ.09/:@[`{");
     return 0;
 }

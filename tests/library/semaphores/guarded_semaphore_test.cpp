@@ -150,8 +150,8 @@ TEST_F(HelperLockWithoutTtl, IsFoundAndFreedThroughAPxLock) {
 
 using GuardedSemaphore = library_fixture;
 
-// An attempt that ends without a permit is checked again if the client may have sent it twice. To get that far, the
-// semaphore has to fill up after the attempt has counted its holders.
+// With such a client, a claim that gets no permit goes to confirm_claim(), which must not turn it into a grant. To get
+// that far, the semaphore has to fill up after the attempt has counted its holders.
 TEST_F(GuardedSemaphore, KeepsItsLimitThroughAClientThatMayResend) {
     guard rival;
     const connection forwarding{function_adapter([&](const auto& command, auto) {
