@@ -35,7 +35,7 @@ class guard_renewer;
 ///
 /// Releasing never frees a lock that has expired and now belongs to someone else, because Redis checks the owner and
 /// deletes the key in one atomic step. It never throws. A release that fails is repeated after the connection's next
-/// lock operation, and if there is none, the lock stays until its TTL ends.
+/// lock operation, and if there is none, the lock may stay until its TTL ends.
 ///
 /// A guard can be moved but not copied, and only one thread may use it at a time. It may outlive the lock object and
 /// the connection object from which it came. After fork(), the child's copy is false and releases nothing.
