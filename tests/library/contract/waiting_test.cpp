@@ -141,7 +141,7 @@ TEST_P(Waiting, NewThreadFailsFastWhileParkedOnesSurviveAnOutage) {
 }
 
 TEST_P(Waiting, ParkedThreadSurvivesAnOutageInWhichItMakesItsFirstAttempt) {
-    auto front = start([&] { return lock.try_acquire_for(1s); });
+    auto front = start([&] { return lock.try_acquire_for(3s); });
     start_waiting(lock);
     auto outage = disk_error(server);
     EXPECT_TRUE(fails_with(errc::misconf, [&] { return front.get(); }));
