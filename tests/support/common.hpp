@@ -39,6 +39,8 @@
 #include <variant>
 #include <vector>
 
+#include <gmock/gmock.h>
+
 #include <tranca/error.hpp>
 
 #include "support/checked_future.hpp"
