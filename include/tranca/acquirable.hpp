@@ -39,17 +39,19 @@ class lockable_state;
 /// try_acquire_until() wait until a deadline. These three return an empty guard if the lock has stayed busy. No lock is
 /// reentrant, so a thread that acquires its own lock again waits like any other.
 ///
-/// A call throws an error that names the lock's key if Redis rejects a command, or is unavailable at the first attempt.
-/// If Redis goes down during a wait, the call keeps trying until Redis is back, or throws when its deadline comes.
+/// A call throws an error that names the lock's key if its first attempt fails. Once it has found the lock busy, it
+/// retries after a temporary error, such as a restart of Redis, and throws that error only at its deadline.
 ///
 /// To cancel a wait, pass a C++20 `std::stop_token`, or any object with a thread-safe `stop_requested()`, as the last
 /// argument. acquire() then throws, and the two functions with a deadline return an empty guard.
 ///
 /// Threads on the same connection wait for a lock in the order of their arrival. Only fifo_lock and read_write_lock
-/// also keep an order between processes. "Polling" and "Retries" in docs/limits.md have the exceptions to these rules.
+/// also keep an order between processes.
 ///
 /// A lock object only describes the lock, whereas a guard holds it. The lock object is cheap to create and copy, and
 /// threads may share it, but it must outlive every call on it.
+///
+/// "Polling" and "Retries" in docs/limits.md have the exceptions to the rules on order and errors.
 class acquirable {
 public:
     /// Says who has a lock and for how much longer. The holder() of a lock returns this in one round trip, or

@@ -36,7 +36,7 @@ class server_store;
 /// Each call blocks until Redis answers or a timeout expires. The connection opens sockets as it needs them, and
 /// replaces those that fail. With a Sentinel or Cluster URL, it also follows a failover.
 ///
-/// **All addresses of a host name must lead to the same server**, or two clients could each get the same lock.
+/// **All addresses of a server's host name must lead to that one server**, or two clients could each get the same lock.
 ///
 /// Two calls may use different sockets, so a command that would change the state of a socket throws. Use transaction()
 /// instead of MULTI, a lock instead of WATCH, and the database in the URL instead of SELECT.
@@ -44,9 +44,10 @@ class server_store;
 /// Copying a connection is cheap. All copies, and the locks and guards that were made from them, use the same sockets.
 ///
 /// A connection can also borrow your `redisContext`, pool of contexts or client, which must outlive the connection's
-/// copies, locks and guards. Threads take turns on a borrowed `redisContext`, which is never reconnected. They may
-/// share a pool or client only if it is thread-safe. docs/connections.md compares these choices, and docs/limits.md has
-/// the rare cases, such as the waits that no timeout covers.
+/// copies, locks and guards. A borrowed `redisContext` is never reconnected, and your own hiredis calls on it must not
+/// overlap with those of the connection. Threads may share a pool or client only if it is thread-safe.
+/// docs/connections.md compares these choices, and docs/limits.md has the rare cases, such as the waits that no timeout
+/// covers.
 class connection {
 public:
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
@@ -71,8 +72,9 @@ public:
 
     /// Opens its contexts with a function, for a setup that connection_options cannot express.
     ///
-    /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
-    ///     redisSetTimeout(), or otherwise two seconds. An idle context that receives a RESP3 push is replaced.
+    /// @param factory The function, which is never called concurrently. What it refers to must outlive the connection's
+    ///     copies, locks and guards. Requests use the timeout that it has set with redisSetTimeout(), or otherwise two
+    ///     seconds. An idle context that receives a RESP3 push is replaced.
     /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
     ///     always reaches the same server.
     /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
