@@ -70,8 +70,12 @@ auto original(const char* name) {
 
 timespec to_timespec(nanoseconds time) { return {time.count() / std::nano::den, time.count() % std::nano::den}; }
 
+bool is_wall_clock(clockid_t which) { return which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE; }
+
+// The machine seems to have been suspended for a day, so that code fails if it mixes the lease and steady clocks.
 nanoseconds offset_of(clockid_t which) {
-    return which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE ? clock->wall_clock_offset : nanoseconds{0};
+    if (is_wall_clock(which)) return clock->wall_clock_offset;
+    return which == CLOCK_BOOTTIME ? std::chrono::days{1} : nanoseconds{0};
 }
 
 timer& claim_timer() {
@@ -125,9 +129,8 @@ int virtual_clock_gettime(clockid_t which, timespec* result) {
     const bool is_cpu_time = which < 0 || which == CLOCK_PROCESS_CPUTIME_ID || which == CLOCK_THREAD_CPUTIME_ID;
     if (clock == nullptr || is_cpu_time) return original<virtual_clock_gettime>("clock_gettime")(which, result);
     // No two readings are equal, even where the wall clock is rounded to microseconds.
-    const auto offset = offset_of(which);
-    const nanoseconds resolution{offset.count() == 0 ? 1 : 1000};
-    *result = to_timespec(clock->advance(resolution) + offset);
+    const nanoseconds resolution{is_wall_clock(which) ? 1000 : 1};
+    *result = to_timespec(clock->advance(resolution) + offset_of(which));
     return 0;
 }
 
