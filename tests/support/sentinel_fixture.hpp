@@ -10,9 +10,11 @@
 namespace tranca::testing {
 
 /// Returns a reply to SENTINEL GET-MASTER-ADDR-BY-NAME that reports 127.0.0.1:port as the master.
-[[nodiscard]] inline std::string master_address_reply(std::uint16_t port) {
-    const auto digits = std::to_string(port);
-    return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
+[[nodiscard]] inline std::string master_address_reply(std::uint16_t port, const std::string& host = "127.0.0.1") {
+    const auto bulk = [](const std::string& text) {
+        return '$' + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+    };
+    return "*2\r\n" + bulk(host) + bulk(std::to_string(port));
 }
 
 [[nodiscard]] inline sentinel_set& shared_set() {

@@ -303,8 +303,8 @@ TEST_F(CommandFunction, KeepsASigpipePendingOnlyIfItIsTheApplications) {
 }
 
 TEST_F(CommandFunction, IsProbedBeforeATransactionOnlyAfter100MsOfIdleness) {
-    auto held = lock.acquire();
     std::vector<std::string> sent;
+    auto held = lock.acquire();
     after_command = [&](auto name, auto) { sent.emplace_back(name); };
     held.transaction({{"INCR", "a"}});
     std::this_thread::sleep_for(200ms);

@@ -186,9 +186,9 @@ class FakeCluster : public ::testing::Test {
 protected:
     FakeCluster() { announce(seed, slots_at(owner.where().port)); }
 
-    // The hosts are empty, which means that of the sender.
-    [[nodiscard]] static std::string slots_at(int master, int replica = 0) {
-        const auto entry = [](int port) { return "*2\r\n$0\r\n\r\n:" + std::to_string(port) + "\r\n"; };
+    // An empty host means that of the sender.
+    [[nodiscard]] static std::string slots_at(int master, int replica = 0, const std::string& host = "") {
+        const auto entry = [&](int port) { return "*2\r\n+" + host + "\r\n:" + std::to_string(port) + "\r\n"; };
         return "*1\r\n*4\r\n:0\r\n:16383\r\n" + entry(master) + entry(replica);
     }
 
@@ -245,6 +245,13 @@ TEST_F(FakeCluster, DoesNotRepeatATransactionWhoseMultiWasRedirected) {
     });
     EXPECT_TRUE(error_of([&] { return redis.transaction({{"INCR", "key"}}); }).in_doubt());
     EXPECT_EQ(other.commands("INCR"), 0U);
+}
+
+// Nothing listens at the new address, so only the old owner could answer.
+TEST_F(FakeCluster, FollowsASlotToAnotherHostWithTheSamePort) {
+    EXPECT_EQ(reached(), "owner");
+    announce(seed, slots_at(owner.where().port, 0, "127.0.0.2"));
+    EXPECT_TRUE(fails_with(errc::connect_failed, "127.0.0.2", [&] { return reached(); }));
 }
 
 TEST_F(FakeCluster, ReportsWhyItCannotReadItsFirstMap) {

@@ -137,6 +137,16 @@ TEST_F(FakeSentinels, OutvoteOneThatHasMissedAFailover) {
     }
 }
 
+// Nothing listens at the new address, so only the old master could answer.
+TEST_F(FakeSentinels, AreFollowedToAnotherHostWithTheSamePort) {
+    EXPECT_EQ(reached(), "old");
+    const auto successor = master_address_reply(old_master.where().port, "127.0.0.2");
+    all_reply([successor, otherwise = naming(old_master, 2)](const seen_command& command) {
+        return command.text().starts_with("SENTINEL GET-MASTER") ? fake_reply{successor} : otherwise(command);
+    });
+    EXPECT_TRUE(fails_with(errc::connect_failed, "127.0.0.2", [&] { return reached_after_check(); }));
+}
+
 TEST_F(FakeSentinels, CannotLeadBackWithAStaleMinority) {
     all_reply(naming(new_master, 2));
     EXPECT_EQ(reached(), "new");

@@ -64,6 +64,13 @@ TEST_P(Renewing, TurnsFalseBeforeARivalGetsTheLockAlthoughARenewalHangs) {
     proxy.pass();
 }
 
+TEST_P(Renewing, IsFalseIfItsGuardHasExpiredBefore) {
+    auto expired = job.acquire();
+    const auto next = rival.acquire();
+    const renewing_guard held{std::move(expired)};
+    EXPECT_FALSE(held);
+}
+
 // Each call gets a guard of its own, because the first call that notices the loss would cover for the others.
 TEST_P(Renewing, StaysFalseIfARenewalIsAnsweredTooLate) {
     proxy.delay_replies(800ms, renewal());
@@ -174,6 +181,9 @@ TEST_P(Renewing, ReportsALossThatTheApplicationHasFound) {
 
 TEST_P(Renewing, BlamesALossOnTheLastFailedRenewal) {
     renewing_guard held{job.acquire(), reporting()};
+    auto outage = disk_error(server);
+    EXPECT_TRUE(fails_with(errc::misconf, [&] { return held.extend(); }));
+    outage.end();
     const auto rejection = renewals_rejected();
     const auto failure = error_of([&] { return held.extend(); });
     EXPECT_TRUE(held);

@@ -179,6 +179,16 @@ TYPED_TEST(GuardTransaction, KeepsTheLockUnlessTheScriptMayHaveRun) {
     }
 }
 
+TYPED_TEST(GuardTransaction, DoesNotRestartTheLeaseWhetherItSucceedsOrIsRejected) {
+    const auto end = this->held.safe_until();
+    std::this_thread::sleep_for(1s);
+    this->transaction({{"PING"}});
+    const auto replica = demoted(this->server);
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return this->commit(); }));
+    EXPECT_TRUE(this->held);
+    EXPECT_LE(this->held.safe_until() - 500ms, end);
+}
+
 TYPED_TEST(GuardTransaction, ReconnectsAfterReadOnly) {
     const auto connections = this->proxy.connections_seen();
     auto replica = demoted(this->server);

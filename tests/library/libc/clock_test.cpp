@@ -91,6 +91,18 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     EXPECT_LT(held.safe_until(), clock::now() + 1'800s);
 }
 
+using SafeUntil = library_fixture;
+
+TEST_F(SafeUntil, IsNotPostponedByAPauseBetweenItsTwoClocks) {
+    const auto held = px_lock{redis, "thing", {1h}}.acquire();
+    const auto end = held.safe_until();
+    const std::function<void()> pause = [] { std::this_thread::sleep_for(1s); };
+    on_clock_read = &pause;
+    const auto disturbed = held.safe_until();
+    on_clock_read = nullptr;
+    EXPECT_LT(disturbed, end + 500ms);
+}
+
 using FailedCommit = library_fixture;
 
 // Another thread may test a renewing_guard at any moment. Instead of racing with the commit, this test looks whenever

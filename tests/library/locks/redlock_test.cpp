@@ -574,8 +574,17 @@ TEST_F(Redlock, RestoresNoKeyAfterItsRelease) {
     EXPECT_EQ(keys(), "00000");
 }
 
+TEST_F(Redlock, CountsAnExtensionFromBeforeItsVote) {
+    auto held = acquire_everywhere({masters, "thing", {10s, 0ms}});
+    delay(nodes, 1s);
+    const auto start = clock::now();
+    EXPECT_TRUE(held.extend());
+    EXPECT_LT(held.safe_until(), start + 10'500ms);
+}
+
+// A token would still be extended, because the delay is less than a tenth of the TTL.
 TEST_F(Redlock, RejectsALateExtensionOfAGuard) {
-    auto held = acquire_everywhere({masters, "thing", {3s}});
+    auto held = acquire_everywhere({masters, "thing", {20s}});
     std::this_thread::sleep_until(held.safe_until() - 1s);
     delay(nodes, 1'500ms);
     EXPECT_FALSE(held.extend());

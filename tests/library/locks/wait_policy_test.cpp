@@ -77,5 +77,11 @@ TEST(PollSchedule, RejectsAMaxPollOfZero) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "max_poll", [] { return poll_schedule{1ms, 0ms}; }));
 }
 
+TEST(GapForOtherProcesses, IsATenthOfAHoldOfOverAMillisecondUpToTenMilliseconds) {
+    EXPECT_EQ(gap_for_other_processes(1ms), 0ms);
+    EXPECT_EQ(gap_for_other_processes(2ms), 200us);
+    EXPECT_EQ(gap_for_other_processes(1h), 10ms);
+}
+
 }  // namespace
 }  // namespace tranca::testing

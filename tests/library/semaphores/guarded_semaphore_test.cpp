@@ -23,6 +23,17 @@ TEST_F(Overtaking, KeepsTheLimitOfAGuardedSemaphoreEvenIfItsLockExpires) {
     EXPECT_THAT(raw.keys(), ElementsAre("thing:counter"));
 }
 
+TEST_F(Overtaking, KeepsTheLimitOfAGuardedSemaphoreEvenIfAThirdClientHasItsLock) {
+    proxy.hold(nth(2, "MULTI"));
+    auto overtaken = begin_attempt(guarded(proxied));
+    raw.del(lock_key);
+    const auto second = guarded(redis).try_acquire();
+    raw.set(lock_key, "a third client");
+    proxy.forward_held();
+    EXPECT_TRUE(second);
+    EXPECT_TRUE(overtaken.get().empty());
+}
+
 using HelperLock = library_fixture;
 
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
