@@ -155,6 +155,8 @@ TEST_F(Batch, DoesNotWaitForItsFirstThreadToConnect) {
         EXPECT_EQ(each.wait_for(4s), std::future_status::ready);
     EXPECT_EQ(first.front().wait_for(0s), std::future_status::timeout);
     proxy.forward_held();
+    first.front().wait();
+    EXPECT_EQ(raw.exists("key9"), 1) << "it has sent its own request";
 }
 
 TEST_F(Batch, LeavesEachRequestItsOwnTimeIfItIsNotSent) {

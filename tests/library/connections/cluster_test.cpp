@@ -216,9 +216,11 @@ protected:
 
 TEST_F(FakeCluster, RepeatsOnlyTheRedirectedPartOfAPipeline) {
     move_key_to_other();
-    const auto replies = redis.pipeline({{"INCR", "key"}, {"INCR", "moved"}});
+    const auto replies = redis.pipeline({{"INCR", "key"}, {"INCR", "moved"}, {"INCR", "key"}});
     EXPECT_EQ(replies.at(0).text(), "owner");
     EXPECT_EQ(replies.at(1).text(), "other");
+    EXPECT_EQ(replies.at(2).text(), "owner");
+    EXPECT_EQ(other.commands(matching_regex("INCR moved")), 1U);
     EXPECT_EQ(other.commands("INCR"), 1U);
 }
 

@@ -20,6 +20,20 @@ TEST_F(FifoLock, SharesItsSequenceOfTokensWithFencedLock) {
     EXPECT_LT(second, fenced_lock(redis, "thing").acquire().fence().value());
 }
 
+TEST_F(FifoLock, HasATokenIfItsRequestWasOvertakenByItsResend) {
+    const auto previous = held.fence().value();
+    const connection resending{function_adapter([&](const auto& command, auto) {
+        auto result = redis.command(command);
+        const bool is_busy = result.native_handle().type == REDIS_REPLY_ARRAY;
+        if (!is_busy) return result;
+        held.release();
+        redis.command(command);
+        return result;
+    })};
+    const auto next = fifo_lock{resending, "thing"}.try_acquire();
+    EXPECT_GT(next.fence().value(), previous);
+}
+
 TEST_F(FifoLock, WakesTheNextWaiterByAReleaseOrACommitOfOneRequest) {
     auto first = enqueue(lock), second = enqueue(fifo_lock{another_process(), "thing", {.poll = 1h}}, 2);
     held.release();

@@ -32,6 +32,20 @@ TEST_F(LinkPolicy, SendsNeitherAQueuedClaimNorItsReleaseButVotesOnBoth) {
     EXPECT_EQ(release->result.votes[0], vote::no);
 }
 
+TEST_F(LinkPolicy, GivesEachRequestOfAPipelineItsOwnReply) {
+    const auto flag = [](int value) {
+        const auto answer = std::make_shared<redisReply>();
+        answer->type = REDIS_REPLY_INTEGER;
+        answer->integer = value;
+        return reply{answer};
+    };
+    const auto granted = post(request_kind::claim, "first");
+    const auto denied = post(request_kind::claim, "second");
+    policy.on_replies(policy.take_pipeline({}), {flag(1), flag(0)}, {});
+    EXPECT_EQ(granted->result.votes[0], vote::yes);
+    EXPECT_EQ(denied->result.votes[0], vote::no);
+}
+
 TEST_F(LinkPolicy, DropsOnlyQueriesOnceAMajorityHasAnswered) {
     const auto release = post(request_kind::release, "owner");
     let_the_other_masters_agree(*release);

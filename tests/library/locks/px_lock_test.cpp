@@ -48,5 +48,17 @@ TEST_F(PxLock, TellsTheLastMillisecondOfAHolderFromAMissingTtl) {
     EXPECT_EQ(px_lock(connection{expiring.url()}, "thing").holder().value().remaining, 0ms);
 }
 
+TEST_F(PxLock, ExcludesEveryOtherLockWithItsPrefix) {
+    const lock_options app{.prefix = "app:"};
+    const auto held = px_lock{redis, "thing", app}.acquire();
+    EXPECT_TRUE(naive_lock(redis, "thing", {.prefix = app.prefix}).try_acquire().empty());
+    EXPECT_TRUE(timeout_lock(redis, "thing", app).try_acquire().empty());
+    EXPECT_TRUE(fenced_lock(redis, "thing", app).try_acquire().empty());
+    EXPECT_TRUE(multi_lock(redis, {"other", "thing"}, app).try_acquire().empty());
+    EXPECT_TRUE(fifo_lock(redis, "thing", app).try_acquire().empty());
+    EXPECT_TRUE(read_lock(redis, "thing", app).try_acquire().empty());
+    EXPECT_TRUE(redlock(quorum{redis}, "thing", app).try_acquire().empty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -62,8 +62,7 @@ protected:
         const auto rank = find(ticket) - line.begin();
         if (!has_turn(ticket, rank)) return expect_place(result, rank, /*can_be_woken=*/true);
         line.erase(find(ticket));
-        holders.push_back(owner);
-        EXPECT_EQ(result.native_handle().type, REDIS_REPLY_STRING);
+        expect_grant(result, owner);
     }
 
     void claim_without_ticket() {
@@ -71,8 +70,13 @@ protected:
         history.push_back(owner + " tries");
         const auto result = simulated.command(store_of(ticket).claim_command(owner));
         if (!line.empty() || !has_turn(ticket, 0)) return expect_place(result, 0, /*can_be_woken=*/false);
+        expect_grant(result, owner);
+    }
+
+    void expect_grant(const reply& result, const std::string& owner) {
         holders.push_back(owner);
         EXPECT_EQ(result.native_handle().type, REDIS_REPLY_STRING);
+        EXPECT_GE(ttl_of(writers.key), 1h) << "the time spent waiting must not count against the TTL";
     }
 
     static void expect_place(const reply& result, std::ptrdiff_t rank, bool can_be_woken) {

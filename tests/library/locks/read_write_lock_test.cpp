@@ -27,6 +27,15 @@ TEST_F(ReadWriteLock, KeepsEveryOtherLockOutUntilTheLastReaderLeaves) {
     EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
+TEST_F(ReadWriteLock, GivesItsOptionsToBothSides) {
+    const read_write_lock own{redis, "thing", {.ttl = 1h, .prefix = "app:"}};
+    auto reader = own.read().acquire();
+    EXPECT_GT(raw.pttl("app:thing"), 3'500'000);
+    reader.release();
+    const auto writer = own.write().acquire();
+    EXPECT_GT(raw.pttl("app:thing"), 3'500'000);
+}
+
 TEST_F(ReadWriteLock, EvictsOneReaderByItsListedToken) {
     auto stuck = elsewhere().read().acquire();
     const auto listed = lock.read().holders();

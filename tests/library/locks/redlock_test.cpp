@@ -166,6 +166,7 @@ TEST_F(Redlock, RejectsBadMastersBeforeConnecting) {
     const auto suitable = forwarding(delivery::at_most_once, thread_safety::thread_safe);
     EXPECT_TRUE(rejects("at least one", {}));
     EXPECT_TRUE(rejects("twice", {url, url + "/1"}));
+    EXPECT_TRUE(rejects("twice", {"redis://a", "redis://b", "redis://c", "redis://b"}));
     EXPECT_TRUE(rejects("twice", {suitable, suitable}));
     EXPECT_TRUE(rejects("thread-safe", {forwarding(delivery::at_most_once, thread_safety::single_threaded)}));
     EXPECT_TRUE(rejects("at_most_once", {forwarding(delivery::may_resend, thread_safety::thread_safe)}));
@@ -667,6 +668,26 @@ TEST_F(Redlock, KeepsFencesGrowingWithoutTheMasterWhoseClockIsAhead) {
     heal(nodes);
     disconnect(first(2));
     EXPECT_GT(next_fence(), earlier);
+}
+
+TEST_F(Redlock, RecordsNoFenceUnderTheKeyOfAnother) {
+    const redlock single{quorum{nodes[0].proxy.url()}, "thing"};
+    nodes[0].proxy.hold(matching_regex("equal or smaller"));
+    auto attempt = in_background([&] { return single.fenced().try_acquire(); });
+    ASSERT_TRUE(nodes[0].proxy.wait_until_held(generous_timeout));
+    occupy(first(1));
+    nodes[0].proxy.forward_held();
+    EXPECT_TRUE(attempt.get().empty());
+}
+
+TEST_F(Redlock, CountsAFencedLeaseFromBeforeItsFirstVote) {
+    const auto fenced = redlock{masters, "thing", {10s, 0ms}}.fenced();
+    acquire_everywhere(fenced).release();
+    ASSERT_TRUE(keys_become("00000"));
+    delay(nodes, 1s);
+    const auto start = clock::now();
+    const auto held = fenced.acquire();
+    EXPECT_LT(held.safe_until(), start + 10'500ms);
 }
 
 TEST_F(Redlock, GivesNoFenceUnlessAMajorityRecordsItUnderTheLock) {

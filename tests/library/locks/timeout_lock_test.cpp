@@ -54,5 +54,14 @@ TEST_F(TimeoutLock, ReleasesItsKeyIfItsTtlIsRejected) {
     EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
+TEST_F(TimeoutLock, IsNotGrantedIfItsKeyIsGoneBeforeItHasATtl) {
+    proxy.hold("PEXPIRE");
+    auto attempt = in_background([&] { return timeout_lock{proxied, "thing"}.try_acquire(); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    raw.del(lock_key);
+    proxy.forward_held();
+    EXPECT_TRUE(attempt.get().empty());
+}
+
 }  // namespace
 }  // namespace tranca::testing
