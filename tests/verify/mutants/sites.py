@@ -27,7 +27,7 @@ inline bool is_mutant(int id) { return is_mutant(id, id); }
 # Moves the boundary of each comparison, or negates it.
 COMPARISONS = {"<": ["<=", ">="], "<=": ["<", ">"], ">": [">=", "<="], ">=": [">", "<"], "==": ["!="], "!=": ["=="]}
 LUA_SWAPS = {**COMPARISONS, "==": ["~="], "~=": ["=="], "and": ["or"], "or": ["and"], "not": [""]}
-LUA_SWAPS |= {"true": ["false"], "false": ["true"], "min": ["max"], "max": ["min"]}
+LUA_SWAPS |= {"true": ["false"], "false": ["true"], "min": ["max"], "max": ["min"], "+": ["-"], "-": ["+"]}
 FUNCTIONS = {CursorKind.FUNCTION_DECL, CursorKind.CXX_METHOD, CursorKind.FUNCTION_TEMPLATE, CursorKind.CONSTRUCTOR}
 COMPILE_TIME = {CursorKind.STATIC_ASSERT, CursorKind.ENUM_DECL, CursorKind.TYPE_ALIAS_DECL}
 COMPILE_TIME |= {CursorKind.TEMPLATE_NON_TYPE_PARAMETER, CursorKind.TEMPLATE_TYPE_PARAMETER}
@@ -63,7 +63,7 @@ def around(start, end, before, after, depth):
 
 def lua_changes(script):
     """Yields (start, end, replacement) for each mutation."""
-    for token in re.finditer(r"'[^']*'|(?<=[(,] )-\d+|[<>=~]=|[<>]|\w+", script):
+    for token in re.finditer(r"'[^']*'|(?<=[(,] )-\d+|[<>=~]=|[<>+-]|\w+", script):
         number = re.fullmatch(r"('?)(-?\d+)'?", token[0])
         if number:
             replacements = [f"{number[1]}{int(number[2]) + step}{number[1]}" for step in (1, -1)]
@@ -126,6 +126,8 @@ def cpp_changes(node, parents, source):
         yield [f"`{text}` + 1", f"`{text}` - 1"], around(start, end, "(", " + {0} - {1})", depth)
     if node.kind == CursorKind.CXX_BOOL_LITERAL_EXPR and text in ("true", "false"):
         yield [f"`{text}` negated"], around(start, end, "(", " != {0})", depth)
+    if node.kind == CursorKind.DECL_REF_EXPR and text == "effect::in_doubt":
+        yield [f"`{text}` -> `effect::none`"], around(start, end, "({0} ? effect::none : ", ")", depth)
     if node.kind == CursorKind.UNARY_OPERATOR and text.startswith("!"):
         yield [f"`{text}` negated"], around(start, end, "(", " != {0})", depth)
 
