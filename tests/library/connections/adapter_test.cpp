@@ -281,6 +281,15 @@ TEST_F(CommandFunction, DoesNotRaiseSigpipe) {
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
+TEST_F(CommandFunction, IsInDoubtAfterAnErrorReplyIfItMayResend) {
+    const connection resending{function_adapter([&](const auto& command, auto) {
+        return redis.pipeline({command, command}).back();
+    })};
+    raw.set("a", "1");
+    EXPECT_TRUE(error_of([&] { return resending.command({"RENAME", "a", "b"}); }).in_doubt());
+    EXPECT_EQ(raw.get("b"), "1");
+}
+
 TEST_F(CommandFunction, DoesNotLeaveSigpipeBlocked) {
     const recorded_signal sigpipe{SIGPIPE};
     forwarding.command({"PING"});

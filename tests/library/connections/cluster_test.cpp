@@ -96,8 +96,10 @@ TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
 }
 
 // Once it is deleted, the key counts as migrated, so the script would fail between its two commands.
+// The lock has no hash tag, but its key is the tag of the data, which puts both into one slot.
 TEST_F(RealCluster, AppliesNothingOfACommitThatRecreatesAKeyInAMigratingSlot) {
-    auto held = px_lock{redis, name}.acquire();
+    const auto tag = name.substr(1, name.size() - 2);
+    auto held = px_lock{redis, tag, {.prefix = ""}}.acquire();
     redis.command({"SET", name, "old"});
     const auto recreate = [&] { return held.commit({{"DEL", name}, {"SET", name, "new"}}); };
     set.begin_move(slot, from, to);
@@ -256,6 +258,18 @@ TEST_F(FakeCluster, FollowsASlotToAnotherHostWithTheSamePort) {
     EXPECT_TRUE(fails_with(errc::connect_failed, "127.0.0.2", [&] { return reached(); }));
 }
 
+TEST_F(FakeCluster, FollowsARedirectToAnotherHost) {
+    owner.reply_with(always_error("MOVED 1 127.0.0.2:" + std::to_string(other.where().port)));
+    EXPECT_TRUE(fails_with(errc::connect_failed, "127.0.0.2", [&] { return reached(); }));
+}
+
+TEST_F(FakeCluster, TakesAnEmptyHostForThatOfTheSender) {
+    owner.reply_with(always("", ending::reset));
+    const connection named{"redis-cluster://localhost:" + std::to_string(seed.where().port)};
+    const auto failure = error_of([&] { return named.command({"GET", "key"}); });
+    EXPECT_THAT(failure.what(), HasSubstr("localhost:" + std::to_string(owner.where().port)));
+}
+
 TEST_F(FakeCluster, ReportsWhyItCannotReadItsFirstMap) {
     announce(seed, "-NOPERM no permissions\r\n");
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return reached(); }));
@@ -272,6 +286,12 @@ TEST_F(FakeCluster, ReportsRedirectsThatLeadNowhere) {
     owner.reply_with(always_error("MOVED to " + other.where().text()));  // An application's script may say that.
     EXPECT_THROW(static_cast<void>(reached()), error);
     EXPECT_EQ(other.connections_seen(), 0U);
+}
+
+TEST_F(FakeCluster, SelectsTheDatabaseForARedirectedRequest) {
+    move_key_to_other();
+    connection{"redis-cluster://" + seed.where().text() + "/2"}.command({"GET", "moved"});
+    EXPECT_EQ(other.commands(matching_regex("SELECT 2")), 1U);
 }
 
 TEST_F(FakeCluster, SelectsTheDatabaseOnlyForRequests) {

@@ -235,8 +235,11 @@ TEST_F(Connection, RejectsAReplyThatWouldExhaustTheStackOrTheHeap) {
     for (const auto& bytes : {nested + ":1\r\n", "*100000000\r\n"s}) {
         const fake_server faulty{always(bytes)};
         const connection from_factory{[&] { return plain_context(faulty.where()).release(); }};
-        for (const auto& own : {connection{faulty.url()}, from_factory})
-            EXPECT_TRUE(fails_with(errc::protocol, [&] { return own.command("GET", "a"); }));
+        for (const auto& own : {connection{faulty.url()}, from_factory}) {
+            const auto failure = error_of([&] { return own.command("GET", "a"); });
+            EXPECT_EQ(failure.reason(), errc::protocol);
+            EXPECT_TRUE(failure.in_doubt());
+        }
     }
 }
 
@@ -303,6 +306,7 @@ TEST_F(Connection, TimesOutWhileSendingALargeRequest) {
     const auto failure = error_of([&] { return direct.command({"SET", "a", std::string(8'000'000, 'x')}); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_THAT(failure.what(), HasSubstr("sending"));
+    EXPECT_TRUE(failure.in_doubt());
 }
 
 TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {
@@ -472,6 +476,18 @@ TEST_F(BorrowedContext, IsNotMonopolizedByABusyThread) {
     for (int round = 0; round < 10; ++round) {
         std::this_thread::sleep_for(50ms);
         EXPECT_TRUE(takes_between(0ms, 250ms, [&] { EXPECT_TRUE(held.extend()); }));
+    }
+}
+
+TEST_F(BorrowedContext, LeavesACommitInDoubtAfterAnUnreadReply) {
+    for (const char* const unread : {"PING", "NONSENSE"}) {
+        const auto own = plain_context(server.tcp());
+        auto held = px_lock{connection{context_adapter{*own}}, "thing"}.acquire();
+        ::redisAppendCommand(own.get(), unread);
+        ::redisBufferWrite(own.get(), nullptr);
+        EXPECT_TRUE(error_of([&] { return held.commit({{"INCR", unread}}); }).in_doubt());
+        EXPECT_FALSE(held);
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.get(unread) == "1"; }));
     }
 }
 

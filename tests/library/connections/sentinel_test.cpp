@@ -147,6 +147,13 @@ TEST_F(FakeSentinels, AreFollowedToAnotherHostWithTheSamePort) {
     EXPECT_TRUE(fails_with(errc::connect_failed, "127.0.0.2", [&] { return reached_after_check(); }));
 }
 
+TEST_F(FakeSentinels, OutvoteHalfOfThemIfTheirNumberIsEven) {
+    all_reply(naming(new_master, 2));
+    first.reply_with(naming(old_master, 1));
+    redis = connection{"redis-sentinel://" + first.where().text() + ',' + second.where().text() + "/name"};
+    EXPECT_EQ(reached(), "new");
+}
+
 TEST_F(FakeSentinels, CannotLeadBackWithAStaleMinority) {
     all_reply(naming(new_master, 2));
     EXPECT_EQ(reached(), "new");

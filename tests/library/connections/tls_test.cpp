@@ -19,6 +19,7 @@ TEST(TlsOptions, AreParsedFromARedissUrl) {
     EXPECT_EQ(tls.ca_file + tls.ca_directory + tls.certificate + tls.private_key + tls.server_name, "/a/b/c/de");
     EXPECT_FALSE(tls.verify);
     EXPECT_TRUE(connection_options::parse("rediss://h").tls.value().verify);
+    EXPECT_TRUE(connection_options::parse("rediss://h?verify=yes").tls.value().verify);
     EXPECT_FALSE(connection_options::parse("redis://h").tls);
 }
 

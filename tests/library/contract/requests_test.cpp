@@ -88,6 +88,8 @@ TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
     EXPECT_THAT(error_of([&] { return redis.command("LPUSH", "text", "s3cret"); }).what(), names_only("LPUSH"));
     EXPECT_THAT(error_of([&] { return redis.transaction({{"LPUSH", "text", "s3cret"}}); }).what(), names_only("LPUSH"));
     EXPECT_THAT(error_of([&] { return redis.command("ACL", "SETUSER", "app", "<s3cret"); }).what(), names_only("ACL"));
+    const auto acl_in_transaction = [&] { return redis.transaction({{"PING"}, {"ACL", "SETUSER", "app", "<s3cret"}}); };
+    EXPECT_THAT(error_of(acl_in_transaction).what(), names_only("ACL"));
     EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "SET requirepass s3cret"); }).what(),
                 names_only("CONFIG"));
     EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));

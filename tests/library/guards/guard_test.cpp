@@ -69,9 +69,10 @@ TEST_F(Guard, DoesNotTrustACommitThatLacksAReply) {
         return fake_reply{command.arguments[0] == "SET" ? "+OK\r\n" : ":1\r\n"};
     }};
     auto held = make_on(connection{odd.url()}).acquire();
-    EXPECT_TRUE(fails_with(errc::protocol, "one reply per command", [&] {
-        return held.commit({{"INCR", "a"}, {"INCR", "b"}});
-    }));
+    const auto failure = error_of([&] { return held.commit({{"INCR", "a"}, {"INCR", "b"}}); });
+    EXPECT_EQ(failure.reason(), errc::protocol);
+    EXPECT_THAT(failure.what(), HasSubstr("one reply per command"));
+    EXPECT_TRUE(failure.in_doubt());
 }
 
 TEST_F(Guard, ReportsAReleaseAfterItsLeaseEnded) {

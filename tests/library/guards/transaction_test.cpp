@@ -113,6 +113,8 @@ TYPED_TEST(GuardTransaction, RejectsUnsupportedCommandsBeforeSending) {
          command_list{{},
                       {"select", "1"},
                       {"MULTI"},
+                      {"FLUSHDB"},
+                      {"CONFIG", "GET", "dir"},
                       {"XREAD", "BLOCK", "0", "STREAMS", "b", "$"},
                       {"XREADGROUP", "NOACK", "GROUP", "streams", "c", "BLOCK", "0", "STREAMS", "b", ">"},
                       {"BLPOP", "b", "0"},
