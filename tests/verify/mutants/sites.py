@@ -70,7 +70,7 @@ def lua_changes(script):
         else:
             replacements = LUA_SWAPS.get(token[0], [])
         for each in replacements:
-            yield token.start(), token.end(), f"({each})" if each.startswith("-") else each
+            yield token.start(), token.end(), f"({each})" if number and each.startswith("-") else each
     for line in re.finditer(r"^( *)(?!end$|else$|local function)\S.*", script, re.M):
         opens_block = line[0].endswith((" then", " do"))
         end = script.index(f"\n{line[1]}end", line.end()) + len(line[1]) + 4 if opens_block else line.end()
