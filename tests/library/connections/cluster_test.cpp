@@ -9,6 +9,18 @@ class RealCluster : public cluster_fixture {
 protected:
     RealCluster() : cluster_fixture{quick_set()} {}
 
+    void expect_migration_not_to_tear_a_commit(const px_lock& lock) {
+        auto held = lock.acquire();
+        redis.command({"SET", name, "old"});
+        const auto recreate = [&] { return held.commit({{"DEL", name}, {"SET", name, "new"}}); };
+        set.begin_move(slot, from, to);
+        EXPECT_TRUE(thrown_by(recreate));
+        set.end_move(slot, from, to);
+        EXPECT_EQ(to.command({"GET", name}), "old");
+        recreate();
+        EXPECT_EQ(to.command({"GET", name}), "new");
+    }
+
     const std::string name = name_at(1);
     const unsigned slot = key_slot(name);
     redis_server& from = owner_of(name);
@@ -96,18 +108,13 @@ TEST_F(RealCluster, AppliesEachWriteOnceInASplitSlot) {
 }
 
 // Once it is deleted, the key counts as migrated, so the script would fail between its two commands.
-// The lock has no hash tag, but its key is the tag of the data, which puts both into one slot.
 TEST_F(RealCluster, AppliesNothingOfACommitThatRecreatesAKeyInAMigratingSlot) {
-    const auto tag = name.substr(1, name.size() - 2);
-    auto held = px_lock{redis, tag, {.prefix = ""}}.acquire();
-    redis.command({"SET", name, "old"});
-    const auto recreate = [&] { return held.commit({{"DEL", name}, {"SET", name, "new"}}); };
-    set.begin_move(slot, from, to);
-    EXPECT_TRUE(thrown_by(recreate));
-    set.end_move(slot, from, to);
-    EXPECT_EQ(to.command({"GET", name}), "old");
-    recreate();
-    EXPECT_EQ(to.command({"GET", name}), "new");
+    expect_migration_not_to_tear_a_commit(px_lock{redis, name});
+}
+
+// The lock's key is the hash tag of the data, which puts both into one slot.
+TEST_F(RealCluster, AppliesNothingOfACommitThatRecreatesAKeyUnderALockWithoutAHashTag) {
+    expect_migration_not_to_tear_a_commit(px_lock{redis, name.substr(1, name.size() - 2), {.prefix = ""}});
 }
 
 TEST_F(RealCluster, AppliesACommitThatUsesEachKeyOnceInAMigratingSlot) {

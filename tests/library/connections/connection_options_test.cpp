@@ -30,6 +30,8 @@ TEST(ConnectionConstructor, TellsAFactoryFromANullUrl) {
     EXPECT_TRUE(fails_with(errc::invalid_url, [] { return connection{nullptr}; }));
 }
 
+TEST(ConnectionOptions, NeedNoSchemeForAHostAndAnyPort) { EXPECT_EQ(connection_options::parse("db:7").port, 7); }
+
 TEST(ConnectionOptions, AreParsedFromASentinelUrl) {
     for (const std::string scheme : {"redis", "rediss", "valkey", "valkeys"}) {
         SCOPED_TRACE(scheme);

@@ -299,6 +299,15 @@ TEST_F(Connection, SendsALargeRequestDespiteSignals) {
     EXPECT_GT(storm.count(), 0U);
 }
 
+// A TCP socket is opened without blocking, and would report a full buffer as a timeout if it stayed that way.
+TEST_F(Connection, WaitsForRoomToSendALargeRequestOverTcp) {
+    connection direct{options_for(server.tcp())};
+    direct.connect();
+    auto stall = frozen(server);
+    const auto thaw = call_after(200ms, [&] { stall.end(); });
+    EXPECT_TRUE(direct.command({"SET", "a", std::string(16'000'000, 'x')}).succeeded());
+}
+
 TEST_F(Connection, TimesOutWhileSendingALargeRequest) {
     connection direct{options_for(server.unix_socket(), 300ms)};
     direct.connect();
@@ -307,6 +316,17 @@ TEST_F(Connection, TimesOutWhileSendingALargeRequest) {
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_THAT(failure.what(), HasSubstr("sending"));
     EXPECT_TRUE(failure.in_doubt());
+}
+
+TEST_F(Connection, IsInDoubtIfItBreaksWhileSendingAPipeline) {
+    connection direct{options_for(server.unix_socket())};
+    const std::string large(8'000'000, 'x');
+    const arguments hang_up{"CLIENT", "KILL", "ID", direct.command("CLIENT", "ID").integer(), "SKIPME", "no"};
+    const auto send = [&] { return direct.pipeline({{"INCR", "a"}, hang_up, {"SET", "b", large}}); };
+    const auto failure = error_of(send);
+    EXPECT_EQ(failure.reason(), errc::connection_lost);
+    EXPECT_TRUE(failure.in_doubt());
+    EXPECT_EQ(raw.get("a"), "1");
 }
 
 TEST(Encode, RejectsACommandWhoseSizeWouldOverflowInHiredis) {

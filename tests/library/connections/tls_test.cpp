@@ -202,6 +202,16 @@ TEST_F(Tls, TimesOutOnAReplyThatTricklesIn) {
     EXPECT_TRUE(takes_between(500ms, 900ms, [&] { EXPECT_TRUE(fails_with(errc::timeout, echo)); }));
 }
 
+TEST_F(Tls, IsInDoubtIfItTimesOutWhileSending) {
+    connection redis{url_for(server.tls(), "&command_timeout=500ms")};
+    redis.connect();
+    server.freeze();
+    const auto failure = error_of([&] { return redis.command("SET", "large", std::string(16'000'000, 'x')); });
+    server.resume();
+    EXPECT_THAT(failure.what(), HasSubstr("sending"));
+    EXPECT_TRUE(failure.in_doubt());
+}
+
 TEST_F(Tls, SendsALargeRequestToAStalledServerDespiteSignals) {
     connection redis{url_for(server.tls(), "&command_timeout=60s")};
     redis.connect();

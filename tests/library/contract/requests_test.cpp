@@ -95,6 +95,8 @@ TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
     EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));
     EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
     EXPECT_THAT(error_of([&] { return redis.command("LPOP", "text"); }).text(), ::testing::StartsWith("WRONGTYPE"));
+    inspect({"ACL", "SETUSER", "default", "-config"});
+    EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "GET", "dir"); }).what(), HasSubstr("'config"));
     server.sigkill();
     EXPECT_THAT(error_of([&] { return redis.pipeline({{"GET", "a"}, {"INCR", "b"}}); }).what(), HasSubstr("GET, INCR"));
 }

@@ -94,6 +94,17 @@ TEST_P(Waiting, ThreadIsWokenByAReleaseOrCommitOfItsConnection) {
     }
 }
 
+TEST_P(Waiting, SecondThreadMakesNoAttemptWhenTheFirstGetsTheLock) {
+    const auto lazy = rarely_polled("lazy");
+    auto held = lazy.acquire();
+    auto front = start([&] { return lazy.acquire(); });
+    start_waiting(lazy);
+    held.release();
+    held = front.get();
+    std::this_thread::sleep_for(200ms);
+    EXPECT_THAT(proxy.commands().back().text(), HasSubstr(held.owner_token())) << "nothing has followed the grant";
+}
+
 TEST_P(Waiting, ThreadsThatLoopLeaveTurnsToAnotherConnection) {
     inspect({"DEL", lock.main_key()});
     const auto loop = [&] {

@@ -210,6 +210,7 @@ TEST(ErrorReply, ProxyErrorIsTemporaryUnlessCommandIsInvalid) {
 
 TEST(ErrorReply, IsSearchedOnlyForWholeWords) {
     EXPECT_TRUE(contains_words("Backend", "backend"));
+    EXPECT_TRUE(contains_words("AZ", "az"));
     EXPECT_TRUE(contains_words("no backend, sorry", "backend"));
     EXPECT_FALSE(contains_words("mybackend", "backend"));
     EXPECT_FALSE(contains_words("backends", "backend"));

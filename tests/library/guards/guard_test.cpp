@@ -63,16 +63,31 @@ TEST_F(Guard, DoesNotTrustAReplyThatItsScriptCannotGive) {
     EXPECT_FALSE(held);
 }
 
-TEST_F(Guard, DoesNotTrustACommitThatLacksAReply) {
-    const fake_server odd{[](const seen_command& command) {
-        if (command.text().ends_with("INCR b")) return fake_reply{"*2\r\n*1\r\n:1\r\n:1\r\n"};
-        return fake_reply{command.arguments[0] == "SET" ? "+OK\r\n" : ":1\r\n"};
-    }};
-    auto held = make_on(connection{odd.url()}).acquire();
-    const auto failure = error_of([&] { return held.commit({{"INCR", "a"}, {"INCR", "b"}}); });
-    EXPECT_EQ(failure.reason(), errc::protocol);
-    EXPECT_THAT(failure.what(), HasSubstr("one reply per command"));
+// A proxy that has lost the real reply may answer with any text.
+TEST_F(Guard, LeavesACommitInDoubtAfterAnErrorWithoutAKnownCode) {
+    auto held = lock.acquire();
+    const fake_server odd{always_error("ERR oops")};
+    proxy.redirect(odd.where());
+    proxy.reset_connections();
+    std::this_thread::sleep_for(200ms);  // An idle context is checked before it is used.
+    const auto failure = error_of([&] { return held.commit({{"INCR", "a"}}); });
+    EXPECT_THAT(failure.what(), HasSubstr("oops"));
     EXPECT_TRUE(failure.in_doubt());
+    EXPECT_FALSE(held);
+}
+
+TEST_F(Guard, DoesNotTrustACommitWithTooFewOrTooManyReplies) {
+    for (const std::string replies : {"*0\r\n", "*1\r\n:1\r\n", "*3\r\n:1\r\n:1\r\n-ERR oops\r\n"}) {
+        const fake_server odd{[&](const seen_command& command) {
+            if (command.text().ends_with("INCR b")) return fake_reply{"*2\r\n" + replies + ":1\r\n"};
+            return fake_reply{command.arguments[0] == "SET" ? "+OK\r\n" : ":1\r\n"};
+        }};
+        auto held = make_on(connection{odd.url()}).acquire();
+        const auto failure = error_of([&] { return held.commit({{"INCR", "a"}, {"INCR", "b"}}); });
+        EXPECT_EQ(failure.reason(), errc::protocol);
+        EXPECT_THAT(failure.what(), HasSubstr("one reply per command"));
+        EXPECT_TRUE(failure.in_doubt());
+    }
 }
 
 TEST_F(Guard, ReportsAReleaseAfterItsLeaseEnded) {

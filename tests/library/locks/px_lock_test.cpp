@@ -48,6 +48,30 @@ TEST_F(PxLock, TellsTheLastMillisecondOfAHolderFromAMissingTtl) {
     EXPECT_EQ(px_lock(connection{expiring.url()}, "thing").holder().value().remaining, 0ms);
 }
 
+TEST_F(PxLock, IsInDoubtIfItCannotConfirmTheReleaseOfALateGrant) {
+    px_lock{proxied, "thing"}.acquire().release();  // Checks the permissions.
+    const px_lock brief{proxied, "thing", {.ttl = 10s, .margin = 9'500ms}};
+    proxy.delay_replies(600ms, "SET");
+    auto attempt = in_background([&] { return brief.try_acquire(); });
+    std::this_thread::sleep_for(900ms);  // The first grant has been released, and the second is on its way.
+    const auto outage = demoted(server);
+    const auto failure = error_of([&] { return attempt.get(); });
+    EXPECT_THAT(failure.what(), HasSubstr("lease had expired"));
+    EXPECT_TRUE(failure.in_doubt());
+}
+
+TEST_F(PxLock, IsInDoubtIfAWaitIsCanceledWhileAReleaseIsUnconfirmed) {
+    const px_lock lock{redis, "thing"};
+    auto held = lock.acquire();
+    const auto outage = demoted(server);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    std::stop_source stop;
+    stop.request_stop();
+    const auto failure = error_of([&] { return lock.acquire(stop.get_token()); });
+    EXPECT_EQ(failure.reason(), errc::stopped);
+    EXPECT_TRUE(failure.in_doubt());
+}
+
 TEST_F(PxLock, ExcludesEveryOtherLockWithItsPrefix) {
     const lock_options app{.prefix = "app:"};
     const auto held = px_lock{redis, "thing", app}.acquire();
