@@ -39,8 +39,9 @@ class lockable_state;
 /// try_acquire_until() wait until a deadline. These three return an empty guard if the lock has stayed busy. No lock is
 /// reentrant, so a thread that acquires its own lock again waits like any other.
 ///
-/// A call throws an error that names the lock's key if its first attempt fails. Once it has found the lock busy, it
-/// retries after a temporary error, such as a restart of Redis, and throws that error only at its deadline.
+/// If a request to Redis fails, the call throws an error that names the lock's key. But a wait that has already found
+/// the lock busy retries after a temporary error, such as a restart of Redis, and throws only if Redis is still failing
+/// at the deadline.
 ///
 /// To cancel a wait, pass a C++20 `std::stop_token`, or any object with a thread-safe `stop_requested()`, as the last
 /// argument. acquire() then throws, and the two functions with a deadline return an empty guard.

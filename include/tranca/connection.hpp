@@ -44,10 +44,9 @@ class server_store;
 /// Copying a connection is cheap. All copies, and the locks and guards that were made from them, use the same sockets.
 ///
 /// A connection can also borrow your `redisContext`, pool of contexts or client, which must outlive the connection's
-/// copies, locks and guards. A borrowed `redisContext` is never reconnected, and your own hiredis calls on it must not
-/// overlap with those of the connection. Threads may share a pool or client only if it is thread-safe.
-/// docs/connections.md compares these choices, and docs/limits.md has the rare cases, such as the waits that no timeout
-/// covers.
+/// copies, locks and guards. Threads take turns on a borrowed `redisContext`, but your own hiredis calls must not
+/// overlap with those turns, and it is never reconnected. A pool or client may be shared only if it is thread-safe.
+/// docs/connections.md compares these choices, and docs/limits.md has the rare cases, such as waits without a timeout.
 class connection {
 public:
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.

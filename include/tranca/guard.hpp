@@ -32,11 +32,11 @@ class guard_renewer;
 /// The guard is true until it is released or its *lease* ends, which by default is after nine tenths of the lock's TTL.
 /// For longer work, call extend() in time to restart the TTL, or let a renewing_guard do so. Testing the guard reads
 /// only the local clock, so it does not notice if Redis has lost the lock. To protect a write against that, use
-/// commit() or fence().
+/// commit() for data in the same Redis, or let your storage check the fence() of a fenced_lock.
 ///
 /// Releasing never frees a lock that has expired and now belongs to someone else, because Redis checks the owner and
 /// deletes the key in one atomic step. It never throws. A release that fails is normally repeated when the connection
-/// is next used for a lock. Otherwise, the lock stays until it expires, as "Retries" in docs/limits.md explains.
+/// is next used for a lock, as "Retries" in docs/limits.md explains. If not, the lock may stay until it expires.
 ///
 /// A guard can be moved but not copied, and only one thread may use it at a time. It may outlive the lock object and
 /// the connection object from which it came. After fork(), the child's copy is false and releases nothing.
