@@ -99,6 +99,7 @@ TEST_P(Waiting, SecondThreadMakesNoAttemptWhenTheFirstGetsTheLock) {
     auto held = lazy.acquire();
     auto front = start([&] { return lazy.acquire(); });
     start_waiting(lazy);
+    proxy.delay_replies(100ms, "SET");  // A release that is answered after the grant would wake the second thread.
     held.release();
     held = front.get();
     std::this_thread::sleep_for(200ms);
