@@ -63,15 +63,15 @@ TEST_F(Guard, DoesNotTrustAReplyThatItsScriptCannotGive) {
     EXPECT_FALSE(held);
 }
 
-// A proxy that has lost the real reply may answer with any text.
+// A proxy that has lost the real reply may answer with any text, even one that sounds permanent.
 TEST_F(Guard, LeavesACommitInDoubtAfterAnErrorWithoutAKnownCode) {
     auto held = lock.acquire();
-    const fake_server odd{always_error("ERR oops")};
+    const fake_server odd{always_error("ERR unsupported reply")};
     proxy.redirect(odd.where());
     proxy.reset_connections();
     std::this_thread::sleep_for(200ms);  // An idle context is checked before it is used.
     const auto failure = error_of([&] { return held.commit({{"INCR", "a"}}); });
-    EXPECT_THAT(failure.what(), HasSubstr("oops"));
+    EXPECT_EQ(failure.reason(), errc::server);
     EXPECT_TRUE(failure.in_doubt());
     EXPECT_FALSE(held);
 }
