@@ -9,7 +9,7 @@
 
 namespace tranca::testing {
 
-/// Returns a reply to SENTINEL GET-MASTER-ADDR-BY-NAME that reports 127.0.0.1:port as the master.
+/// Returns a reply to SENTINEL GET-MASTER-ADDR-BY-NAME that reports this address as the master.
 [[nodiscard]] inline std::string master_address_reply(std::uint16_t port, const std::string& host = "127.0.0.1") {
     const auto bulk = [](const std::string& text) {
         return '$' + std::to_string(text.size()) + "\r\n" + text + "\r\n";
