@@ -202,6 +202,10 @@ private:
         released,
     };
 
+    // The end of the lease after a successful commit, by which a second commit can explain its failure. No clock reads
+    // a negative time. A state of its own would change the ABI, because is_released() is inline.
+    static constexpr std::chrono::nanoseconds end_after_commit{-1};
+
     struct lease {
         std::string owner;
         std::chrono::nanoseconds end;  // In terms of time_with_suspensions().
@@ -225,6 +229,10 @@ private:
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases);
     std::optional<detail::commit_outcome> send_transaction(const detail::prepared_transaction& send);
     release_result postpone_release(bool is_in_time, std::string_view reason) noexcept;
+
+    void end_lease() noexcept {
+        if (lease_.end != end_after_commit) lease_.end = std::chrono::nanoseconds::zero();
+    }
 
     void report_loss(std::string_view reason) noexcept {
         if (!is_released()) lease_.events.on_loss(*store_, reason);

@@ -101,7 +101,7 @@ TEST_F(Connection, DoesNotSuggestTlsOnceItHasWorked) {
 
 TEST_F(Connection, NamesTheCommandThatFailedInATransaction) {
     const auto failed = error_of([&] { redis.transaction({{"SET", "a", "x"}, {"INCR", "a"}, {"PING"}}); });
-    EXPECT_THAT(failed.what(), HasSubstr("(running INCR at index 1)"));
+    EXPECT_THAT(failed.what(), HasSubstr("(running INCR at index 1, in a transaction that may have taken effect)"));
     const auto rejected = error_of([&] { redis.transaction({{"PING"}, {"PING"}, {"GET"}}); });
     EXPECT_THAT(rejected.what(), HasSubstr("(running GET at index 2)"));
 }

@@ -79,6 +79,21 @@ TEST_P(EventsOfRenewal, EndEachHoldOnce) {
     EXPECT_EQ(events_of(lose), "lease_lost release_expired");
 }
 
+TEST_P(EventsOfRenewal, SayThatACommitInDoubtMayHaveTakenEffect) {
+    event_recorder events{redis};
+    const auto loss_of = [&](auto held) {
+        events.take();
+        proxy.swallow_reply(matching_regex(" INCR "));
+        EXPECT_THROW(held.commit({{"INCR", "done"}}), error);
+        held.release();
+        const auto loss = events.entries().at(0);
+        EXPECT_EQ(loss.type, event::kind::lease_lost);
+        return loss.detail;
+    };
+    EXPECT_THAT(loss_of(lock.acquire()), HasSubstr("may have taken effect"));
+    EXPECT_THAT(loss_of(renewing_guard{lock.acquire()}), HasSubstr("may have taken effect"));
+}
+
 // The handler's extend() would otherwise wait forever for the mutex that its own thread holds.
 TEST_P(EventsOfRenewal, ComeWithoutTheMutexOfTheGuard) {
     std::atomic<renewing_guard*> current{nullptr};

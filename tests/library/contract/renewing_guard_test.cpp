@@ -179,6 +179,29 @@ TEST_P(Renewing, ReportsALossThatTheApplicationHasFound) {
     EXPECT_THAT(last_loss, HasSubstr("nothing was written"));
 }
 
+TEST_P(Renewing, BlamesALossOnACommitInDoubtEvenIfItOutlastsTheLease) {
+    for (const auto lease : {5'000ms, timeout / 2}) {
+        inspect({"DEL", job.main_key()});
+        renewing_guard held{px_lock{redis, "job", {10s, 10s - lease}}.acquire(), reporting()};
+        proxy.hold_reply(matching_regex(" INCR "));
+        const auto failure = error_of([&] { return held.commit({{"INCR", "done"}}); });
+        proxy.pass();
+        held.release();
+        EXPECT_THAT(failure.what(), HasSubstr("may have taken effect"));
+        EXPECT_EQ(last_loss, "the lease has ended: " + std::string{failure.what()});
+    }
+}
+
+TEST_P(Renewing, SaysThatItHasAlreadyCommitted) {
+    renewing_guard held{job.acquire(), reporting()};
+    const auto commit = [&] { return held.commit({{"INCR", "done"}}); };
+    commit();
+    EXPECT_TRUE(fails_with(errc::lease_lost, "already committed", commit));
+    held.release();
+    EXPECT_TRUE(fails_with(errc::lease_lost, "already committed", commit));
+    EXPECT_EQ(losses, 0);
+}
+
 TEST_P(Renewing, BlamesALossOnTheLastFailedRenewal) {
     renewing_guard held{job.acquire(), reporting()};
     auto outage = disk_error(server);

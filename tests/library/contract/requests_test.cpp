@@ -93,6 +93,8 @@ TEST_P(Requests, FailWithTheNameOfTheCommandButNoValue) {
     EXPECT_THAT(error_of([&] { return redis.command("CONFIG", "SET requirepass s3cret"); }).what(),
                 names_only("CONFIG"));
     EXPECT_THAT(error_of([&] { return redis.command("EXPIRE", "text", 1, "s3cret"); }).what(), names_only("EXPIRE"));
+    const command_list bad_option{{"EXPIRE", "text", 1, "s3cret"}};
+    EXPECT_THAT(error_of([&] { return lock.acquire().commit(bad_option); }).what(), names_only("EXPIRE"));
     EXPECT_THAT(error_of([&] { return redis.command("AUTH s3cret"); }).what(), names_only("one word"));
     EXPECT_THAT(error_of([&] { return redis.command("LPOP", "text"); }).text(), ::testing::StartsWith("WRONGTYPE"));
     inspect({"ACL", "SETUSER", "default", "-config"});
@@ -148,6 +150,35 @@ TEST_P(Requests, AreNeverResent) {
     proxy.swallow_reply("INCR");
     EXPECT_TRUE(error_of([&] { return redis.command({"INCR", "a"}); }).in_doubt());
     EXPECT_EQ(inspect({"GET", "a"}), "1");
+}
+
+TEST_P(Requests, SayThatTheyMayHaveTakenEffectExactlyIfTheyAreInDoubt) {
+    const command_list increment{{"INCR", "a"}};
+    const auto says_so = HasSubstr("may have taken effect");
+    const auto message_of = [&](bool is_in_doubt, const std::function<void(const connection&)>& request) {
+        const auto fresh = kind.connect(proxied_address, timeout);  // A borrowed context does not survive a lost reply.
+        inspect({"DEL", lock.main_key()});
+        const auto failure = error_of([&] { request(*fresh); });
+        EXPECT_EQ(failure.in_doubt(), is_in_doubt) << failure.what();
+        return std::string{failure.what()};
+    };
+    const auto after_lost_reply = [&](const std::function<void(const connection&)>& request) {
+        proxy.swallow_reply(matching_regex("INCR a"));
+        return message_of(true, request);
+    };
+    const auto acquire = [](const connection& on) { return px_lock{on, "thing"}.acquire(); };
+    EXPECT_THAT(after_lost_reply([&](auto& on) { on.command(increment[0]); }), says_so);
+    EXPECT_THAT(after_lost_reply([&](auto& on) { static_cast<void>(on.pipeline(increment)); }), says_so);
+    EXPECT_THAT(after_lost_reply([&](auto& on) { on.transaction(increment); }), says_so);
+    EXPECT_THAT(after_lost_reply([&](auto& on) { acquire(on).transaction(increment); }), says_so);
+    EXPECT_THAT(after_lost_reply([&](auto& on) { acquire(on).commit(increment); }),
+                AllOf(says_so, HasSubstr("commit"), HasSubstr("lock:thing")));
+
+    const command_list failing_halfway{{"INCR", "a"}, {"LPOP", "a"}};
+    EXPECT_THAT(message_of(true, [&](auto& on) { on.transaction(failing_halfway); }), says_so);
+    EXPECT_THAT(message_of(true, [&](auto& on) { acquire(on).commit(failing_halfway); }), says_so);
+    EXPECT_THAT(message_of(false, [&](auto& on) { on.command("LPOP", "a"); }), Not(says_so));
+    EXPECT_THAT(message_of(false, [&](auto& on) { acquire(on).commit({{"LPOP", "a"}}); }), Not(says_so));
 }
 
 TEST_P(Requests, AreNotRepeatedIfAnErrorQuotesThatOfAReplica) {

@@ -69,6 +69,29 @@ TYPED_TEST(GuardTransaction, CommitsOnceAndReleases) {
     EXPECT_THROW(this->commit(), lease_lost);
 }
 
+TYPED_TEST(GuardTransaction, SaysThatItHasAlreadyCommitted) {
+    this->transaction({{"INCR", "a"}});
+    this->commit();
+    guard moved = std::move(this->held);
+    moved.release();
+    EXPECT_TRUE(fails_with(errc::lease_lost, "already committed", [&] { return moved.commit({{"INCR", "a"}}); }));
+    EXPECT_TRUE(fails_with(errc::lease_lost, lock_key, [&] { return moved.transaction({{"INCR", "a"}}); }));
+
+    moved = this->holder.lock.acquire();
+    moved.transaction({{"PING"}});
+    moved.release();
+    EXPECT_TRUE(fails_with(errc::lease_lost, "no longer held", [&] { return moved.commit({{"INCR", "a"}}); }));
+}
+
+TYPED_TEST(GuardTransaction, DoesNotDenyAnEarlierCommitThatHasLostItsReply) {
+    this->proxy.swallow_reply(transaction_call());
+    EXPECT_TRUE(error_of([&] { return this->commit(); }).in_doubt());
+    const auto repeated = error_of([&] { return this->commit(); });
+    EXPECT_EQ(repeated.reason(), errc::lease_lost);
+    EXPECT_THAT(repeated.what(), AllOf(HasSubstr("this call"), Not(HasSubstr("nothing was written"))));
+    EXPECT_EQ(this->raw.get("a"), "1");
+}
+
 TYPED_TEST(GuardTransaction, RejectsACommitThatWritesToTheLocksOwnKey) {
     for (const auto& write : command_list{{"set", lock_key, 1},
                                           {"MSET", "b", 1, lock_key, 2},
@@ -215,6 +238,7 @@ TYPED_TEST(GuardTransaction, RepeatsAReleaseThatTheServerRejects) {
     EXPECT_FALSE(error_of([&] { return this->commit({{"PUBLISH", "a", "x"}, {"INCR", "a"}}); }).temporary());
     this->commit({{"GET", "a"}});
     EXPECT_FALSE(this->held);
+    EXPECT_TRUE(fails_with(errc::lease_lost, "already committed", [&] { return this->commit(); }));
     rejecting_writes.end();
     this->held = {};
     EXPECT_TRUE(eventually(2s, [&] { return this->raw.exists(lock_key) == 0; }));

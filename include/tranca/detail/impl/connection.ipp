@@ -39,7 +39,8 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
     std::string names;
     for (const auto& each : commands)
         names.append(names.empty() ? "" : ", ").append(each.front());
-    return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ")");
+    const auto* const ending = cause.in_doubt() ? ", which may have taken effect)" : ")";
+    return with_text(cause, without_values(cause, commands) + " (running " + printable(names) + ending);
 }
 
 /// Adds the remedy to the error of a blocking command that was sent and has timed out.
@@ -55,7 +56,8 @@ inline std::vector<command_words> stateless_words_of(const command_list& command
                                                const failed_command& cause) {
     if (cause.index >= commands.size()) return with_names_of(commands, cause);  // EXEC has returned too many replies.
     const auto name = printable(commands[cause.index].front()) + " at index " + std::to_string(cause.index);
-    return with_text(cause, without_values(cause, commands) + " (running " + name + ")");
+    const auto* const ending = cause.in_doubt() ? ", in a transaction that may have taken effect)" : ")";
+    return with_text(cause, without_values(cause, commands) + " (running " + name + ending);
 }
 
 [[nodiscard]] inline std::shared_ptr<session> make_session(const connection_options& options) {

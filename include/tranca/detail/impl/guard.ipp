@@ -8,28 +8,38 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 
 TRANCA_INLINE reply guard::run_transaction(const std::vector<detail::command_words>& commands, bool releases) {
-    if (empty()) throw lease_lost("nothing was written, because the guard is empty");
+    if (empty()) throw lease_lost("this call was not sent, because the guard is empty");
+    const auto lock = [this] { return '"' + detail::printable(store_->description()) + '"'; };
     try {
         const auto prepared = store_->prepare_transaction(lease_.owner, commands, releases);
-        if (!*this) detail::throw_lock_not_held(store_->description());
+        if (lease_.end == end_after_commit)
+            throw lease_lost("this call was not sent, because the guard of " + lock() + " has already committed");
+        if (!*this) throw lease_lost("this call was not sent, because " + lock() + " is no longer held");
 
         if (releases) store_->waiters().on_release_sent(store_->keys);
         const auto result = send_transaction(prepared);
-        if (!result) detail::throw_lock_not_held(store_->description());
+        if (!result) throw lease_lost("nothing was written by this call, because " + lock() + " is no longer held");
         detail::require_all_succeeded(result->replies, commands);
         if (result->has_released) {
             lease_.state = lease_state::released;
             store_->waiters().on_release_answered(store_->keys);
             lease_.events.on_release(*store_, release_result::released);
         }
-        if (releases) release();  // Sends nothing unless the server has rejected the script's own DEL.
+        if (releases) {
+            release();  // Sends nothing unless the server has rejected the script's own DEL.
+            lease_.end = end_after_commit;
+        }
         return result->replies;
     } catch (const lease_lost& loss) {
         report_loss(loss.text());
         throw;
     } catch (const error& failure) {
-        if (!*this) report_loss(failure.what());
-        throw store_->cannot("run a transaction under", failure);
+        const std::string request = releases ? "the commit" : "the transaction";
+        const auto doubt = request + " under " + lock() + " may have taken effect: " + failure.text();
+        const auto described =
+            failure.in_doubt() ? detail::with_text(failure, doubt) : store_->cannot("run a transaction under", failure);
+        if (!*this) report_loss(described.what());
+        throw error{described};
     }
 }
 
@@ -66,7 +76,7 @@ TRANCA_INLINE std::optional<detail::commit_outcome> guard::send_transaction(cons
 TRANCA_INLINE release_result guard::release() noexcept {
     if (is_released()) return release_result::not_held;
     const bool is_in_time = *this || lease_.state == lease_state::unconfirmed_in_time;
-    lease_.end = std::chrono::nanoseconds::zero();
+    end_lease();
     try {
         auto outcome = store_->release(lease_.owner);
         // If an earlier call has failed, its request may have deleted the key, so a missing key proves no loss.

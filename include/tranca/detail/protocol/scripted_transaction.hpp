@@ -41,10 +41,6 @@ inline void require_commands(const std::vector<command_words>& commands) {
     if (commands.empty()) throw error(errc::invalid_argument, "there must be at least one command");
 }
 
-[[noreturn]] inline void throw_lock_not_held(std::string_view lock_key) {
-    throw lease_lost("nothing was written, because \"" + printable(lock_key) + "\" is no longer held");
-}
-
 /// Returns whether a script may have run despite this error reply. The library's scripts raise no errors themselves,
 /// but a reply without a known error code may come from a proxy that has lost the real reply.
 [[nodiscard]] inline bool may_follow_execution(std::string_view error_text) noexcept {
@@ -134,7 +130,8 @@ inline void require_all_succeeded(const reply& replies, const std::vector<comman
     const bool must_be_final = reason == errc::unavailable || (index > 0 && !is_permanent(reason));
     const error failure(must_be_final ? errc::server : reason,
                         "the command at index " + std::to_string(index) + " (" +
-                            printable(commands[index].front(), 30) + ") failed: " + printable(message, 500),
+                            printable(commands[index].front(), 30) +
+                            ") failed: " + without_values(error_from_reply(message), commands),
                         index == 0 ? effect::none : effect::in_doubt);
     throw failed_command(failure, index);
 }

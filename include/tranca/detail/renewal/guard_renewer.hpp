@@ -158,7 +158,7 @@ private:
 
     // If a renewal is answered after the published lease has ended, `held_` becomes valid again. The application may
     // already have seen the loss, so this function makes `held_` false to match.
-    void expire_guard() noexcept { held_.lease_.end = std::chrono::nanoseconds::zero(); }
+    void expire_guard() noexcept { held_.end_lease(); }
 
     void expire_guard_if_ended() noexcept {
         const bool has_ended = time_left().count() == 0;

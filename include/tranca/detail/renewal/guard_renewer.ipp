@@ -145,6 +145,10 @@ TRANCA_INLINE reply guard_renewer::write(reply (guard::*operation)(const command
         return (held_.*operation)(commands);
     } catch (const error& failure) {
         if (!held_) set_cause(failure);
+        if (!held_ && failure.in_doubt()) {  // The doubt must be reported even if the lease has ended in the meantime.
+            const std::lock_guard lock{watcher_mutex_};
+            cause_ = failure;
+        }
         throw;
     }
 }
@@ -172,10 +176,12 @@ TRANCA_INLINE bool guard_renewer::wait_for_loss() {
 }
 
 TRANCA_INLINE lease_lost guard_renewer::describe_loss() {
-    auto text = "the lease on \"" + printable(store_->description()) + "\" has ended";
+    const auto key = '"' + printable(store_->description()) + '"';
     const bool is_intended = is_past_max_hold();
-    if (is_intended) text += " after max_hold";
     const std::lock_guard lock{watcher_mutex_};
+    const bool cause_names_key = cause_ && cause_->text().find(key) != std::string::npos;
+    auto text = cause_names_key ? "the lease has ended" : "the lease on " + key + " has ended";
+    if (is_intended) text += " after max_hold";
     if (!cause_) return lease_lost{is_intended ? text : text + ", because its renewal is unanswered or overdue"};
     const bool is_failed_request = cause_->reason() != errc::lease_lost;
     return lease_lost{text + ": " + (is_failed_request ? cause_->what() : cause_->text())};
