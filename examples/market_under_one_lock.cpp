@@ -18,18 +18,24 @@
 namespace {
 
 // Purchases run one after another, so nothing changes between the checks and the writes.
-bool buy(const tranca::connection& redis, const std::string& buyer, const std::string& item) {
+//
+// A call can pay and still throw, if the reply to its commit is lost. The inventory therefore records the ID of each
+// purchase, so that a retry with the same ID returns true without paying again.
+bool buy(const tranca::connection& redis, const std::string& id, const std::string& buyer, const std::string& item) {
+    const auto inventory = "{market}:inventory:" + buyer;
     auto held = tranca::px_lock{redis, "{market}"}.acquire();
-    const auto found = redis.transaction({{"ZSCORE", "{market}:offers", item}, {"HGET", "{market}:funds", buyer}});
+    const auto found = redis.transaction(
+        {{"ZSCORE", "{market}:offers", item}, {"HGET", "{market}:funds", buyer}, {"HEXISTS", inventory, id}});
+    if (found[2].integer() == 1) return true;
     if (found[0].is_nil()) return false;  // It has been sold.
     const double price = found[0].real();
     if (found[1].real() < price) return false;
 
     // If this thread has been paused beyond the TTL, commit() writes nothing and throws lease_lost.
-    held.commit({{"HINCRBYFLOAT", "{market}:funds", buyer, -price},
+    held.commit({{"ZREM", "{market}:offers", item},  // First, so that nobody pays twice if a later command fails.
+                 {"HINCRBYFLOAT", "{market}:funds", buyer, -price},
                  {"HINCRBYFLOAT", "{market}:funds", "seller", price},
-                 {"SADD", "{market}:inventory:" + buyer, item},
-                 {"ZREM", "{market}:offers", item}});
+                 {"HSET", inventory, id, item}});
     return true;
 }
 
@@ -43,10 +49,15 @@ int main(int argc, char** argv) try {
     for (const auto& item : items)
         redis.command("ZADD", "{market}:offers", 9.99, item);
 
+    const auto buy_and_retry = [&](const std::string& id, const std::string& buyer, const std::string& item) {
+        buy(redis, id, buyer, item);  // Suppose that this answer is lost.
+        return buy(redis, id, buyer, item);
+    };
     std::vector<std::future<bool>> purchases;
     for (const auto& item : items)
         for (const char* const buyer : {"alice", "bob"})
-            purchases.push_back(std::async(std::launch::async, [&, buyer] { return buy(redis, buyer, item); }));
+            purchases.push_back(
+                std::async(std::launch::async, buy_and_retry, std::to_string(purchases.size()), buyer, item));
     int sold = 0;
     for (auto& purchase : purchases)
         sold += purchase.get() ? 1 : 0;

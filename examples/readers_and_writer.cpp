@@ -1,8 +1,8 @@
 // Reports on two accounts while other processes transfer money. Reports run side by side, and their balances always
 // add up to zero, because a transfer cannot come between their two reads.
 //
-//     readers_and_writer URL           prints a report
-//     readers_and_writer URL AMOUNT    transfers the amount from Alice to Bob
+//     readers_and_writer URL              prints a report
+//     readers_and_writer URL AMOUNT ID    transfers the amount from Alice to Bob, once for each ID
 
 #include <cstdio>
 #include <stdexcept>
@@ -29,18 +29,27 @@ void report(const tranca::connection& redis, const tranca::read_write_lock& acco
     fmt::print("alice has {} and bob has {}\n", alice, bob);
 }
 
-void transfer(const tranca::read_write_lock& accounts, int amount) {
+// A commit can write and still throw, so the transfer records its ID, which makes it safe to repeat. It writes with a
+// single command, which cannot fail halfway.
+void transfer(const tranca::connection& redis, const tranca::read_write_lock& accounts, int amount,
+              const std::string& id) {
+    const auto record = "{accounts}:transfer:" + id;
     auto writing = accounts.write().acquire();  // Waits for the readers ahead of it, and later ones wait for it.
-    writing.commit({{"DECRBY", "{accounts}:alice", amount}, {"INCRBY", "{accounts}:bob", amount}});
+    const auto old = redis.command("MGET", "{accounts}:alice", "{accounts}:bob", record);
+    if (!old[2].is_nil()) return;
+
+    const auto alice = old[0].integer_or(0) - amount;
+    const auto bob = old[1].integer_or(0) + amount;
+    writing.commit({{"MSET", "{accounts}:alice", alice, "{accounts}:bob", bob, record, amount}});
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    if (argc < 2) throw std::invalid_argument{"usage: readers_and_writer URL [AMOUNT]"};
+    if (argc != 2 && argc != 4) throw std::invalid_argument{"usage: readers_and_writer URL [AMOUNT ID]"};
     const tranca::connection redis{argv[1]};
     const tranca::read_write_lock accounts{redis, "{accounts}", {30s}};  // In a Cluster, commit() needs a hash tag.
-    if (argc > 2) transfer(accounts, std::stoi(argv[2]));
+    if (argc > 2) transfer(redis, accounts, std::stoi(argv[2]), argv[3]);
     else report(redis, accounts);
 } catch (const std::exception& failure) {
     fmt::print(stderr, "{}\n", failure.what());

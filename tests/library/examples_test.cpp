@@ -39,12 +39,13 @@ TEST_F(Examples, WaitForTheLockAndReleaseIt) {
 }
 
 TEST_F(Examples, NeedAUrlRatherThanUsingTheLocalServer) {
-    for (const std::string name : {"market_under_one_lock", "market_under_several_locks", "calls_per_account",
-                                   "stream_with_permit", "locks_without_ttl", "readers_and_writer", "leader_election"})
+    for (const std::string name :
+         {"bill_once", "market_under_one_lock", "market_under_several_locks", "calls_per_account", "stream_with_permit",
+          "locks_without_ttl", "readers_and_writer", "leader_election"})
         EXPECT_THAT(run_example(name, {}, 1), ElementsAre(HasSubstr("usage: " + name + " URL")));
 }
 
-TEST_F(Examples, SellEachItemOnceAndOverdrawNobody) {
+TEST_F(Examples, SellEachItemOnceAndOverdrawNobodyAlthoughEachPurchaseIsRetried) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
         EXPECT_THAT(output_of(name),
                     ElementsAre("4 items sold", "alice has 5.02", "bob has 5.02", "the seller has 39.96"));
@@ -80,11 +81,17 @@ TEST_F(Examples, ReadBesideAReaderButWriteOnlyAfterIt) {
     auto reading = read_write_lock{redis, "{accounts}", {1h}}.read().acquire();
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has 0 and bob has 0"));
 
-    auto writer = process::start({TRANCA_EXAMPLES "/readers_and_writer", server.url(), "10"});
+    auto writer = process::start({TRANCA_EXAMPLES "/readers_and_writer", server.url(), "10", "T-17"});
     EXPECT_EQ(writer.wait(50ms), std::nullopt);
     reading.release();
     EXPECT_EQ(writer.wait(generous_timeout), exited(0));
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -10 and bob has 10"));
+}
+
+TEST_F(Examples, TransferOnceForEachId) {
+    for (const auto* const id : {"T-17", "T-18", "T-17"})
+        run_example("readers_and_writer", {server.url(), "10", id});
+    EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -20 and bob has 20"));
 }
 
 TEST_F(Examples, ReplaceALeaderThatIsKilled) {
@@ -127,7 +134,8 @@ TEST_F(ExamplesInACluster, RefuseToListTheLocksOfOnlyOneMaster) {
 TEST_F(ExamplesInACluster, KeepTheKeysOfACommitInOneSlot) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"})
         EXPECT_THAT(run_example(name, {url}), ::testing::Contains("4 items sold"));
-    run_example("readers_and_writer", {url, "10"});
+    EXPECT_THAT(run_example("bill_once", {url, "A-1001"}), ElementsAre("order A-1001 is billed"));
+    run_example("readers_and_writer", {url, "10", "T-17"});
     EXPECT_THAT(run_example("readers_and_writer", {url}), ElementsAre("alice has -10 and bob has 10"));
 }
 #else

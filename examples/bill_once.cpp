@@ -1,0 +1,45 @@
+// Bills an order exactly once, even if Redis stalls, a reply is lost, or this program is killed and started again.
+//
+//     g++ -std=c++17 -Iinclude examples/bill_once.cpp -lhiredis && ./a.out redis://127.0.0.1 A-1001
+//
+// The lock keeps two workers from taking the same invoice number, but not one order from being billed twice in a row.
+// For that, the invoice is named after its order, and each attempt looks for it under the lock. If this program fails,
+// the order may or may not have been billed, so run it again.
+
+#include <chrono>
+#include <iostream>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+
+void bill(const tranca::connection& connection, const std::string& order) {
+    const tranca::px_lock invoices{connection, "{invoices}", {10s}};  // A Cluster needs the braces.
+    const std::string invoice = "{invoices}:order:" + order;
+    for (int attempt = 1;; ++attempt) {
+        try {
+            auto held = invoices.acquire();
+            if (connection.command("EXISTS", invoice).integer() == 1) break;  // It has already been billed.
+            const auto number = connection.command("GET", "{invoices}:last").integer_or(0) + 1;
+            held.commit({{"SET", "{invoices}:last", number}, {"HSET", invoice, "number", number, "amount", 9.99}});
+            break;
+        } catch (const tranca::error& failure) {
+            const bool can_retry = failure.temporary() || failure.code() == tranca::errc::lease_lost;
+            if (!can_retry || attempt == 5) throw;
+            std::cerr << failure.what() << '\n';
+            std::this_thread::sleep_for(attempt * 1s);
+        }
+    }
+}
+
+int main(int argc, char** argv) try {
+    if (argc < 3) throw std::invalid_argument{"usage: bill_once URL ORDER"};
+    bill(tranca::connection{argv[1]}, argv[2]);
+    std::cout << "order " << argv[2] << " is billed\n";
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}
