@@ -89,7 +89,7 @@ public:
 ///
 /// @code
 /// tranca::command_list writes;
-/// for (const std::string item : {"desk", "lamp"}) writes.push_back({"INCRBY", "sold:" + item, 5});
+/// for (const std::string item : {"desk", "lamp"}) writes.push_back({"SET", "stock:" + item, 5});
 /// tranca::px_lock{connection, "stock"}.acquire().commit(writes);
 /// @endcode
 class command_list : public std::vector<arguments> {

@@ -56,8 +56,8 @@ enum class effect {
 /// try {
 ///     if (auto held = invoices.try_acquire()) do_work();
 /// } catch (const tranca::error& failure) {
-///     if (!failure.temporary()) throw;
-///     std::cerr << "will retry later: " << failure.what() << std::endl;
+///     if (!failure.temporary() && failure.code() != tranca::errc::lease_lost) throw;
+///     std::cerr << failure.what() << '\n';  // Try again later, if the work is safe to repeat.
 /// }
 /// @endcode
 ///
@@ -75,7 +75,8 @@ public:
     /// Returns whether the command may have taken effect despite the failure.
     [[nodiscard]] bool in_doubt() const noexcept { return outcome_ == effect::in_doubt; }
 
-    /// Returns whether a retry may succeed. This is equivalent to `code() == error_kind::temporary`.
+    /// Returns whether a retry may succeed, which does not mean that the call has had no effect. This is equivalent to
+    /// `code() == error_kind::temporary`.
     [[nodiscard]] bool temporary() const noexcept { return code() == error_kind::temporary; }
 
     /// Returns the message without the generic description of the error code that what() appends.

@@ -145,7 +145,8 @@ public:
     ///     held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
     /// @endcode
     ///
-    /// The check, the commands and the release take one round trip together.
+    /// The check, the commands and the release take one round trip together. **A commit whose reply is lost throws
+    /// although it may have written**, so a retry has to acquire and read again, as examples/bill_once.cpp does.
     ///
     /// @param commands The commands, as for transaction().
     /// @return an array with one reply per command.
@@ -179,6 +180,8 @@ public:
     /// if (!token.empty()) do_work();
     /// invoices.release(token);
     /// @endcode
+    ///
+    /// Nothing renews a detached lock or reports its loss.
     ///
     /// @return the token for acquirable::release() and acquirable::extend(). If the guard is false, the result is empty
     ///     and the guard is left as it is.

@@ -32,8 +32,8 @@ class read_write_lock;
 /// write_to_storage("stock");
 /// @endcode
 ///
-/// The lease can still expire between require() and the write. To reject such a write, use a renewing_guard with
-/// fence() or commit().
+/// require() reads only the local clock, so it misses a restart or failover until the next renewal, and the lease can
+/// still expire before the write. To reject such a write, use a renewing_guard with fence() or commit().
 ///
 /// Threads may share an object of this class. They take turns in FIFO order before they contact Redis, so a holder
 /// whose lease has ended never releases that of another thread. During an outage, they therefore also fail one after

@@ -44,9 +44,9 @@ struct renewal_options {
 ///
 /// @code
 /// const tranca::px_lock report{connection, "report"};
-/// tranca::renewing_guard held{report.acquire()};
-/// for (int batch = 0; batch < 10 && held; ++batch) do_work(batch);
-/// held.commit({{"SET", "report:state", "done"}});
+/// const tranca::renewing_guard held{report.acquire()};
+/// for (int batch = 0; batch < 100 && held; ++batch) do_work(batch);
+/// if (!held) throw tranca::lease_lost{"the report may be incomplete"};
 /// @endcode
 ///
 /// The thread extends the lease after a third of it, and retries until the lease ends. While it renews, it blocks all

@@ -20,8 +20,8 @@ inline namespace TRANCA_ABI {
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
 ///
 /// @code
-/// connection.command("RPUSH", "queue", "desk", "lamp");
-/// for (const auto& item : connection.command("LRANGE", "queue", 0, -1)) do_work(item.text());
+/// connection.command("SADD", "stock", "desk", "lamp");
+/// for (const auto& item : connection.command("SMEMBERS", "stock")) do_work(item.text());
 /// @endcode
 ///
 /// If the reply has another type than an accessor expects, that throws an error with errc::protocol, which says what

@@ -42,6 +42,7 @@ foreach(source IN LISTS sources)
   add_dependencies(docs_test ${target})
 endforeach()
 
+tranca_add_check(docs_sql "${CMAKE_CURRENT_SOURCE_DIR}/sql_test")
 tranca_add_check(docs_site "${PROJECT_SOURCE_DIR}/docs/site/build")
 
 if(TRANCA_TEST_PYTHON)

@@ -1,4 +1,4 @@
-// Runs each example that `extract` found in the documentation against an empty server.
+// Runs each example that `extract` found in the documentation against a server of its own.
 
 namespace tranca::testing {
 namespace {
@@ -6,6 +6,9 @@ namespace {
 struct example {
     std::string name;
     std::string program;  // Equal to the name, unless the example is a snippet.
+    std::string code;
+
+    [[nodiscard]] bool contains(std::string_view text) const { return code.find(text) != std::string::npos; }
 };
 
 const example examples[] = {
@@ -14,19 +17,84 @@ const example examples[] = {
 
 class DocumentedExample : public redis_fixture, public ::testing::WithParamInterface<example> {
 protected:
-    [[nodiscard]] std::vector<std::string> command_line() const {
+    // Some examples write only if there is a lamp to sell.
+    DocumentedExample() {
+        raw.checked_command({"ZADD", "market", "10", "lamp"});
+        raw.checked_command({"SADD", "stock", "lamp"});
+    }
+
+    /// Starts the example. snippet_runner.hpp lists the values of `fault`.
+    [[nodiscard]] static process start(const address& where, const std::string& fault = "") {
         const std::string directory = TRANCA_EXAMPLE_DIRECTORY "/";
-        const auto& [name, program] = GetParam();
-        const auto port = std::to_string(server.port());
-        if (program != name) return {directory + program, port, name};
-        return {directory + name, port};
+        const auto& [name, program, code] = GetParam();
+        const auto port = std::to_string(where.port);
+        if (program != name) return process::start({directory + program, port, name, fault});
+        return process::start({directory + name, port});
+    }
+
+    [[nodiscard]] std::optional<exit_status> run(const std::string& fault = "") const {
+        return start(server.tcp(), fault).wait(60s);
+    }
+
+    /// Returns all keys and their values, except for the library's own counters.
+    [[nodiscard]] std::map<std::string, std::string> data() {
+        std::map<std::string, std::string> values;
+        for (const auto& key : raw.keys())
+            if (!key.ends_with(":fences") && key != "api-calls:counter") values[key] = raw.command({"DUMP", key}).text;
+        return values;
     }
 };
 
-TEST_P(DocumentedExample, ExitsSuccessfully) { EXPECT_EQ(process::start(command_line()).wait(60s), exited(0)); }
+TEST_P(DocumentedExample, SucceedsAndChangesNothingWhenItIsRepeated) {
+    const auto initial = data();
+    ASSERT_EQ(run(), exited(0));
+    const auto after_first_run = data();
+    if (GetParam().contains("commit(")) {
+        EXPECT_NE(after_first_run, initial) << "the commit has not run, so add the data that it needs to the fixture";
+    }
+    ASSERT_EQ(run(), exited(0));
+    EXPECT_EQ(data(), after_first_run);
+}
 
-INSTANTIATE_TEST_SUITE_P(, DocumentedExample, ::testing::ValuesIn(examples),
-                         [](const auto& test) { return test.param.name; });
+using LongJob = DocumentedExample;
+
+TEST_P(LongJob, FailsIfItLosesItsLock) {
+    auto job = start(server.tcp());
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return raw.del("lock:report") == 1; }));
+    EXPECT_EQ(job.wait(60s), exited(1));
+}
+
+using ErrorHandler = DocumentedExample;
+
+TEST_P(ErrorHandler, SurvivesALostLease) { EXPECT_EQ(run("lose-first-lease"), exited(0)); }
+
+using RetryLoop = DocumentedExample;
+
+TEST_P(RetryLoop, WritesAfterAnOutageAtItsStart) {
+    const auto initial = data();
+    tcp_proxy proxy{server.tcp()};
+    proxy.refuse_connections();
+    auto job = start(proxy.where());
+    EXPECT_EQ(job.wait(5s), std::nullopt);
+    proxy.accept_connections();
+    EXPECT_EQ(job.wait(60s), exited(0));
+    EXPECT_NE(data(), initial);
+}
+
+/// Selects the examples that contain `text`. GoogleTest fails a suite for which there are none.
+[[nodiscard]] auto examples_with(std::string_view text) {
+    std::vector<example> selected;
+    for (const auto& each : examples)
+        if (each.contains(text)) selected.push_back(each);
+    return ::testing::ValuesIn(selected);
+}
+
+const auto name_of_example = [](const auto& test) { return test.param.name; };
+
+INSTANTIATE_TEST_SUITE_P(, DocumentedExample, ::testing::ValuesIn(examples), name_of_example);
+INSTANTIATE_TEST_SUITE_P(, LongJob, examples_with("do_work(batch)"), name_of_example);
+INSTANTIATE_TEST_SUITE_P(, ErrorHandler, examples_with("temporary"), name_of_example);
+INSTANTIATE_TEST_SUITE_P(, RetryLoop, examples_with("++attempt"), name_of_example);
 
 }  // namespace
 }  // namespace tranca::testing

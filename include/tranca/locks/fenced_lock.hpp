@@ -18,14 +18,15 @@ inline namespace TRANCA_ABI {
 /// Storage outside Redis can then reject the write of a paused holder, because it has already seen a larger token.
 ///
 /// @code
-/// const tranca::fenced_lock invoices{connection, "invoices", {30s}};
-/// const auto held = invoices.acquire();
+/// const tranca::fenced_lock ledger{connection, "ledger", {30s}};
+/// const auto held = ledger.acquire();
 /// const auto token = held.fence().value();
-/// const auto last = read_from_storage(token);  // The storage records the token, which shuts out earlier holders.
-/// write_to_storage(token, last + 1);           // It rejects a token below the largest that it has recorded.
+/// const auto balance = read_from_storage(token);  // Records the token, and rejects it unless it is the largest yet.
+/// write_to_storage(token, balance + 10, "T-17");  // Requires the recorded token, and applies each job ID once.
 /// @endcode
 ///
-/// **The read must record the token too.** Otherwise, a former holder can still write between it and the write.
+/// **The read must record the token too.** Otherwise, a former holder can still write between it and the write. A retry
+/// has a valid new token, so only the job's ID stops it. docs/concepts.md has the statements for SQL.
 ///
 /// It excludes a px_lock of the same name. Its tokens follow the server's clock, so they keep increasing after a loss
 /// of data unless that clock was set back, or a new master's clock is behind.

@@ -19,7 +19,11 @@ inline namespace TRANCA_ABI {
 /// @code
 /// const tranca::multi_lock accounts{connection, {"alice", "bob"}, {10s}};
 /// auto held = accounts.acquire();
-/// held.commit({{"DECRBY", "alice", 10}, {"INCRBY", "bob", 10}});
+/// const auto old = connection.command("MGET", "alice", "bob", "transfer:T-17");
+/// if (old[2].is_nil()) {  // The ID makes a retry safe, and a single command cannot fail halfway.
+///     const auto alice = old[0].integer_or(0) - 10, bob = old[1].integer_or(0) + 10;
+///     held.commit({{"MSET", "alice", alice, "bob", bob, "transfer:T-17", 1}});
+/// }
 /// @endcode
 ///
 /// The guard extends, commits and releases under all the keys in one round trip. It is lost as soon as one of them is,

@@ -51,9 +51,9 @@ public:
     /// Returns a handle to the same lock whose acquire also runs `reads`, so that an update takes two round trips.
     ///
     /// @code
-    /// const tranca::px_lock invoices{connection, "invoices"};
-    /// auto held = invoices.reading({{"GET", "invoices:last"}}).acquire();
-    /// held.commit({{"SET", "invoices:last", held.replies()[0].integer_or(0) + 1}});
+    /// const tranca::px_lock stock{connection, "stock"};
+    /// auto held = stock.reading({{"SISMEMBER", "stock", "lamp"}}).acquire();
+    /// if (held.replies()[0].integer() == 1) held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
     /// @endcode
     ///
     /// The commands run in the script that takes the lock, with the limits of guard::transaction(). If one of them
