@@ -192,6 +192,34 @@ TEST_P(Renewing, BlamesALossOnACommitInDoubtEvenIfItOutlastsTheLease) {
     }
 }
 
+TEST_P(Renewing, SaysThatATransactionMayHaveTakenEffectIfTheLeaseEndsBeforeItsReply) {
+    renewing_guard held{px_lock{redis, "job", {10s, 10s - timeout / 2}}.acquire(), reporting()};
+    proxy.hold_reply(matching_regex(" INCR "));
+    EXPECT_TRUE(error_of([&] { return held.transaction({{"INCR", "done"}}); }).in_doubt());
+    proxy.pass();
+    held.release();
+    EXPECT_THAT(last_loss, HasSubstr("may have taken effect"));
+}
+
+TEST_P(Renewing, DoesNotBlameALossOnATransactionThatWasAnswered) {
+    for (const auto* const command : {"INCR", "MISSPELLED"}) {
+        inspect({"DEL", job.main_key()});
+        renewing_guard held{job.acquire(), reporting(1ms)};
+        EXPECT_EQ(thrown_by([&] { return held.transaction({{command, "done"}}); }).has_value(), command != "INCR"s);
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return !held; }));
+        held.release();
+        EXPECT_THAT(last_loss, ::testing::EndsWith("has ended after max_hold"));
+    }
+}
+
+TEST_P(Renewing, DoesNotBlameALossOnACommitThatWasRejectedTooLate) {
+    renewing_guard held{px_lock{redis, "job", {10s, 10s - timeout / 4}}.acquire(), reporting()};
+    proxy.delay_replies(timeout / 2, matching_regex(" MISSPELLED "));
+    EXPECT_FALSE(error_of([&] { return held.commit({{"MISSPELLED", "done"}}); }).in_doubt());
+    held.release();
+    EXPECT_THAT(last_loss, HasSubstr("its renewal is unanswered or overdue"));
+}
+
 TEST_P(Renewing, SaysThatItHasAlreadyCommitted) {
     renewing_guard held{job.acquire(), reporting()};
     const auto commit = [&] { return held.commit({{"INCR", "done"}}); };

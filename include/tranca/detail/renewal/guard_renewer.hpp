@@ -184,6 +184,7 @@ private:
     reply commit_in_turn(const command_list& commands);
     reply write(reply (guard::*operation)(const command_list&), const command_list& commands);
 
+    std::optional<error> exchange_cause(std::optional<error> failure) noexcept;
     void set_cause(std::optional<error> failure) noexcept;
     void wake_watcher() noexcept;
     [[nodiscard]] bool wait_for_loss();

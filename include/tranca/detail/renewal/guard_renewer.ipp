@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include <tranca/detail/system/threads.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 #include <tranca/detail/util/strings.hpp>
 
 namespace tranca {
@@ -140,20 +141,28 @@ TRANCA_INLINE reply guard_renewer::commit_in_turn(const command_list& commands) 
     }
 }
 
+// The lease can end while the request is unanswered, and the watcher does not wait for a transaction. So until the
+// outcome is known, the cause of a loss says that the request may have taken effect.
 TRANCA_INLINE reply guard_renewer::write(reply (guard::*operation)(const command_list&), const command_list& commands) {
+    if (!held_) return (held_.*operation)(commands);  // Throws without sending anything.
+    auto cause = exchange_cause(lease_lost{"a transaction is unanswered, and may have taken effect"});
+    const scope_exit settle_cause{[&] { exchange_cause(std::move(cause)); }};
     try {
         return (held_.*operation)(commands);
     } catch (const error& failure) {
-        if (!held_) set_cause(failure);
-        if (!held_ && failure.in_doubt()) {  // The doubt must be reported even if the lease has ended in the meantime.
-            const std::lock_guard lock{watcher_mutex_};
-            cause_ = failure;
-        }
+        // If the lease has run out in the meantime, this failure is not the reason, but a doubt must still be reported.
+        const bool explains_loss = lease_.is_valid(os::time_with_suspensions()) || failure.in_doubt();
+        if (!held_ && explains_loss) cause = failure;
         throw;
     }
 }
 
-// Records the failure that describe_loss() will give as the reason. Once the lease has ended, the reason stays fixed,
+TRANCA_INLINE std::optional<error> guard_renewer::exchange_cause(std::optional<error> failure) noexcept {
+    const std::lock_guard lock{watcher_mutex_};
+    return std::exchange(cause_, std::move(failure));
+}
+
+// Records the failure that describe_loss() will give as the reason. Once the lease has ended, this does nothing,
 // because later failures are consequences of the loss.
 TRANCA_INLINE void guard_renewer::set_cause(std::optional<error> failure) noexcept {
     const std::lock_guard lock{watcher_mutex_};
