@@ -4,7 +4,7 @@
 //
 // The lock keeps two workers from taking the same invoice number, but not one order from being billed twice in a row.
 // For that, the invoice is named after its order, and each attempt looks for it under the lock. If this program fails,
-// the order may or may not have been billed, so run it again.
+// the order may or may not have been billed, so run it again. Its pauses add up to 55 s, which outlasts a failover.
 
 #include <chrono>
 #include <iostream>
@@ -19,20 +19,21 @@ using namespace std::chrono_literals;
 void bill(const tranca::connection& connection, const std::string& order) {
     const tranca::px_lock invoices{connection, "{invoices}", {10s}};  // A Cluster needs the braces.
     const std::string invoice = "{invoices}:order:" + order;
-    for (int attempt = 1;; ++attempt) {
+    for (int attempt = 0; attempt < 6; ++attempt) {
+        std::this_thread::sleep_for(attempt * attempt * 1s);
         try {
-            auto held = invoices.acquire();
-            if (connection.command("EXISTS", invoice).integer() == 1) break;  // It has already been billed.
+            auto held = invoices.try_acquire_for(15s);
+            if (!held) continue;
+            if (connection.command("EXISTS", invoice).integer() == 1) return;  // Already billed.
             const auto number = connection.command("GET", "{invoices}:last").integer_or(0) + 1;
-            held.commit({{"SET", "{invoices}:last", number}, {"HSET", invoice, "number", number, "amount", 9.99}});
-            break;
+            held.commit({{"MSET", "{invoices}:last", number, invoice, number}});  // One command cannot fail halfway.
+            return;
         } catch (const tranca::error& failure) {
-            const bool can_retry = failure.temporary() || failure.code() == tranca::errc::lease_lost;
-            if (!can_retry || attempt == 5) throw;
+            if (!failure.temporary() && failure.code() != tranca::errc::lease_lost) throw;
             std::cerr << failure.what() << '\n';
-            std::this_thread::sleep_for(attempt * 1s);
         }
     }
+    throw std::runtime_error{"the order may be unbilled, so try again later"};
 }
 
 int main(int argc, char** argv) try {

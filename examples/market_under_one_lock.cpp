@@ -32,7 +32,9 @@ bool buy(const tranca::connection& redis, const std::string& id, const std::stri
     if (found[1].real() < price) return false;
 
     // If this thread has been paused beyond the TTL, commit() writes nothing and throws lease_lost.
-    held.commit({{"ZREM", "{market}:offers", item},  // First, so that nobody pays twice if a later command fails.
+    // There is no rollback, so a command that fails, as on a balance that is not a number, leaves a purchase that has
+    // to be finished by hand. Its error is not temporary, so do not retry, which would only find the offer gone.
+    held.commit({{"ZREM", "{market}:offers", item},
                  {"HINCRBYFLOAT", "{market}:funds", buyer, -price},
                  {"HINCRBYFLOAT", "{market}:funds", "seller", price},
                  {"HSET", inventory, id, item}});
@@ -45,6 +47,7 @@ int main(int argc, char** argv) try {
     if (argc < 2) throw std::invalid_argument{"usage: market_under_one_lock URL"};
     tranca::connection redis{argv[1]};
     const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
+    redis.command("DEL", "{market}:inventory:alice", "{market}:inventory:bob");  // An earlier run used the same IDs.
     redis.command("HSET", "{market}:funds", "alice", 25, "bob", 25, "seller", 0);
     for (const auto& item : items)
         redis.command("ZADD", "{market}:offers", 9.99, item);

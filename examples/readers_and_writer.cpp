@@ -35,11 +35,10 @@ void transfer(const tranca::connection& redis, const tranca::read_write_lock& ac
               const std::string& id) {
     const auto record = "{accounts}:transfer:" + id;
     auto writing = accounts.write().acquire();  // Waits for the readers ahead of it, and later ones wait for it.
-    const auto old = redis.command("MGET", "{accounts}:alice", "{accounts}:bob", record);
-    if (!old[2].is_nil()) return;
+    if (redis.command("EXISTS", record).integer() == 1) return;
 
-    const auto alice = old[0].integer_or(0) - amount;
-    const auto bob = old[1].integer_or(0) + amount;
+    const auto alice = redis.command("GET", "{accounts}:alice").integer_or(0) - amount;
+    const auto bob = redis.command("GET", "{accounts}:bob").integer_or(0) + amount;
     writing.commit({{"MSET", "{accounts}:alice", alice, "{accounts}:bob", bob, record, amount}});
 }
 

@@ -12,11 +12,11 @@ protected:
     }
 
     [[nodiscard]] static std::optional<exit_status> bill(const std::string& url, const std::string& order) {
-        return start(url, order).wait(1min);
+        return start(url, order).wait(2min);
     }
 
     /// For each request of an undisturbed run, starts a worker for order A, holds back that request or its reply, and
-    /// calls `inject`. Order B is billed by a rival, before the worker can continue.
+    /// calls `inject`, which also has to let a rival bill order B.
     void at_each_request(direction flow, const std::function<void(process& worker)>& inject) {
         ASSERT_EQ(bill(proxy.url(), "A"), exited(0));
         const auto requests = proxy.commands();
@@ -28,7 +28,7 @@ protected:
             auto worker = start(proxy.url(), "A");
             ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
             inject(worker);
-            EXPECT_EQ(worker.wait(1min), exited(0));
+            EXPECT_EQ(worker.wait(2min), exited(0));
             expect_one_invoice_each();
         }
     }
@@ -37,7 +37,7 @@ protected:
 
     void expect_one_invoice_each() {
         const auto number_of = [&](const std::string& order) {
-            return server.command({"HGET", "{invoices}:order:" + order, "number"}).text;
+            return server.command({"GET", "{invoices}:order:" + order}).text;
         };
         EXPECT_EQ((std::set{number_of("A"), number_of("B")}), (std::set{"1"s, "2"s}));
         EXPECT_EQ(server.command({"GET", "{invoices}:last"}), "2");
@@ -65,6 +65,15 @@ TEST_F(BillOnce, SurvivesALostReplyToEachRequest) {
     at_each_request(direction::to_client, [&](process&) {
         proxy.reset_held();
         bill_rival_order();
+    });
+}
+
+TEST_F(BillOnce, SurvivesEachRequestArrivingAfterItsRetry) {
+    at_each_request(direction::to_server, [&](process&) {
+        EXPECT_TRUE(eventually(1min, [&] { return server.command({"EXISTS", "{invoices}:order:A"}) == 1; }));
+        bill_rival_order();
+        proxy.forward_held();
+        std::this_thread::sleep_for(1s);
     });
 }
 
@@ -104,10 +113,27 @@ TEST_F(BillOnce, GivesUpIfRedisStaysAway) {
     EXPECT_EQ(bill(server.url(), "A"), exited(1));
 }
 
-TEST_F(BillOnce, DoesNotRetryACommitThatFailsHalfway) {
-    server.checked_command({"ACL", "SETUSER", "default", "-hset"});
+TEST_F(BillOnce, GivesUpIfRedisGoesAwayWhileTheLockIsBusy) {
+    server.checked_command({"SET", "lock:{invoices}", "a rival"});
+    auto worker = start(server.url(), "A");
+    EXPECT_EQ(worker.wait(2s), std::nullopt);
+    server.sigkill();
+    EXPECT_EQ(worker.wait(2min), exited(1));
+}
+
+TEST_F(BillOnce, RetriesIfTheLockIsBusyForLongerThanOneWait) {
+    server.checked_command({"SET", "lock:{invoices}", "a rival", "EX", "20"});
+    EXPECT_EQ(bill(server.url(), "A"), exited(0));
+    EXPECT_EQ(server.command({"GET", "{invoices}:order:A"}), "1");
+}
+
+TEST_F(BillOnce, LeavesNoGapInItsNumbersIfItsCommitIsRejected) {
+    server.checked_command({"ACL", "SETUSER", "default", "-mset"});
     EXPECT_EQ(bill(server.url(), "A"), exited(1));
-    EXPECT_EQ(server.command({"GET", "{invoices}:last"}), "1");
+    server.checked_command({"ACL", "SETUSER", "default", "+mset"});
+    EXPECT_EQ(bill(server.url(), "A"), exited(0));
+    bill_rival_order();
+    expect_one_invoice_each();
 }
 #else
 TEST(BillOnce, AllTests) { GTEST_SKIP() << "this build has no examples, unlike that of a plain `tests/run`"; }

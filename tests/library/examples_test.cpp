@@ -47,6 +47,7 @@ TEST_F(Examples, NeedAUrlRatherThanUsingTheLocalServer) {
 
 TEST_F(Examples, SellEachItemOnceAndOverdrawNobodyAlthoughEachPurchaseIsRetried) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
+        raw.checked_command({"HSET", "{market}:inventory:alice", "0", "lamp"});  // As after a run that was killed.
         EXPECT_THAT(output_of(name),
                     ElementsAre("4 items sold", "alice has 5.02", "bob has 5.02", "the seller has 39.96"));
         EXPECT_THAT(raw.keys(), IsEmpty());
@@ -92,6 +93,13 @@ TEST_F(Examples, TransferOnceForEachId) {
     for (const auto* const id : {"T-17", "T-18", "T-17"})
         run_example("readers_and_writer", {server.url(), "10", id});
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -20 and bob has 20"));
+}
+
+TEST_F(Examples, DoNotOverwriteAnAccountOfAnotherType) {
+    raw.checked_command({"HSET", "{accounts}:bob", "balance", "5"});
+    EXPECT_THAT(run_example("readers_and_writer", {server.url(), "10", "T-17"}, 1),
+                ElementsAre(HasSubstr("WRONGTYPE")));
+    EXPECT_THAT(raw.keys(), ::testing::Not(::testing::Contains("{accounts}:alice")));
 }
 
 TEST_F(Examples, ReplaceALeaderThatIsKilled) {
