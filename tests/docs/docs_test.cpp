@@ -19,7 +19,7 @@ class DocumentedExample : public redis_fixture, public ::testing::WithParamInter
 protected:
     // Some examples write only if there is a lamp to sell.
     DocumentedExample() {
-        raw.checked_command({"ZADD", "market", "10", "lamp"});
+        raw.checked_command({"ZADD", "market", "9.99", "lamp"});
         raw.checked_command({"SADD", "stock", "lamp"});
     }
 
@@ -81,11 +81,12 @@ TEST_P(RetryLoop, WritesAfterAnOutageAtItsStart) {
     EXPECT_NE(data(), initial);
 }
 
-/// Selects the examples that contain `text`. GoogleTest fails a suite for which there are none.
-[[nodiscard]] auto examples_with(std::string_view text) {
+/// Selects the examples that contain all of `texts`. GoogleTest fails a suite for which there are none.
+template <class... Texts>
+[[nodiscard]] auto examples_with(const Texts&... texts) {
     std::vector<example> selected;
     for (const auto& each : examples)
-        if (each.contains(text)) selected.push_back(each);
+        if ((each.contains(texts) && ...)) selected.push_back(each);
     return ::testing::ValuesIn(selected);
 }
 
@@ -93,7 +94,9 @@ const auto name_of_example = [](const auto& test) { return test.param.name; };
 
 INSTANTIATE_TEST_SUITE_P(, DocumentedExample, ::testing::ValuesIn(examples), name_of_example);
 INSTANTIATE_TEST_SUITE_P(, LongJob, examples_with("do_work(batch)"), name_of_example);
-INSTANTIATE_TEST_SUITE_P(, ErrorHandler, examples_with("temporary"), name_of_example);
+// The fault of this suite needs a do_work(). The billing loop has none, and library/bill_once_test.cpp tests it
+// instead.
+INSTANTIATE_TEST_SUITE_P(, ErrorHandler, examples_with("temporary", "do_work"), name_of_example);
 INSTANTIATE_TEST_SUITE_P(, RetryLoop, examples_with("++attempt"), name_of_example);
 
 }  // namespace

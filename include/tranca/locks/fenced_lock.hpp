@@ -21,7 +21,7 @@ inline namespace TRANCA_ABI {
 /// const tranca::fenced_lock ledger{connection, "ledger", {30s}};
 /// const auto held = ledger.acquire();
 /// const auto token = held.fence().value();
-/// const auto balance = read_from_storage(token);  // Records the token, and rejects it unless it is the largest yet.
+/// const auto balance = read_from_storage(token);  // Records the token, which must exceed all earlier ones.
 /// write_to_storage(token, balance + 10, "T-17");  // Requires the recorded token, and applies each job ID once.
 /// @endcode
 ///

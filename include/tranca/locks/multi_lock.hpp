@@ -17,12 +17,12 @@ inline namespace TRANCA_ABI {
 /// cannot deadlock, whatever the order of their names.
 ///
 /// @code
-/// const tranca::multi_lock accounts{connection, {"alice", "bob"}, {10s}};
+/// const tranca::multi_lock accounts{connection, {"{bank}:alice", "{bank}:bob"}, {10s}};
 /// auto held = accounts.acquire();
-/// const auto old = connection.command("MGET", "alice", "bob", "transfer:T-17");
+/// const auto old = connection.command("HMGET", "{bank}", "alice", "bob", "transfer:T-17");
 /// if (old[2].is_nil()) {  // The ID makes a retry safe, and a single command cannot fail halfway.
 ///     const auto alice = old[0].integer_or(0) - 10, bob = old[1].integer_or(0) + 10;
-///     held.commit({{"MSET", "alice", alice, "bob", bob, "transfer:T-17", 1}});
+///     held.commit({{"HSET", "{bank}", "alice", alice, "bob", bob, "transfer:T-17", 1}});
 /// }
 /// @endcode
 ///
