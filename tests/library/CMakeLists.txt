@@ -31,11 +31,11 @@ function(tranca_use_test_plugin target)
 endfunction()
 tranca_use_test_plugin(contract_test)
 
-# These tests replace functions of the C library. ThreadSanitizer needs its own for the clock and for threads.
+# These tests replace functions of the C library. ThreadSanitizer needs its own for the clock, memory and threads.
 if(CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT CMAKE_CROSSCOMPILING)
   file(GLOB libc_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" libc/*_test.cpp)
   if(TRANCA_SANITIZE STREQUAL "thread")
-    list(REMOVE_ITEM libc_sources libc/clock_test.cpp libc/threads_test.cpp)
+    list(REMOVE_ITEM libc_sources libc/clock_test.cpp libc/memory_test.cpp libc/threads_test.cpp)
   endif()
   set_source_files_properties(libc/network_outage_test.cpp PROPERTIES TRANCA_SHARDS 3)
   tranca_add_tests(libc_test ${libc_sources} BY_FILE)

@@ -31,6 +31,17 @@ TEST_F(PoolAdapter, NeverMistakesAnUnreadReplyForAGrant) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
 }
 
+TEST_F(PoolAdapter, DoesNotMistakeAnUnreadReplyForAClosedSocket) {
+    auto* const context = pool.take();
+    ::redisAppendCommand(context, "SET a 1");
+    ::redisBufferWrite(context, nullptr);
+    EXPECT_TRUE(os::wait_until_readable(context->fd, generous_timeout));
+    pool.give_back(context);
+    for (int i = 0; i < 3; ++i)
+        pool.give_back(pool.take());  // Makes that context the next one, with healthy ones behind it.
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
+}
+
 TEST_F(PoolAdapter, ReportsAnEmptyPoolAsNotSent) {
     using handle = std::shared_ptr<redisContext>;
     connection empty{pool_adapter([] { return handle{}; })};

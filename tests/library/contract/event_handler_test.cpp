@@ -23,6 +23,24 @@ TEST_P(Events, HandlerMayUseTheConnectionAndThrow) {
     EXPECT_EQ(inspect({"GET", "log"}), "asked acquired asked busy released ");
 }
 
+TEST_P(EventsOfRenewal, CountTheWaitOnlyForTheAcquire) {
+    const auto check = [&](const auto& acquire) {
+        inspect({"SET", lock.main_key(), "a rival", "PX", "3000"});
+        const event_recorder events{redis};
+        auto held = acquire();
+        inspect({"DEL", lock.main_key()});
+        EXPECT_FALSE(held.extend());
+        held.release();
+        const auto entries = events.entries();
+        ASSERT_EQ(entries.size(), 4U) << "asked, acquired, lease_lost and release_expired";
+        EXPECT_GT(entries[1].elapsed, 2s);
+        EXPECT_LT(entries[2].elapsed, 1s);
+        EXPECT_LT(entries[3].elapsed, 1s);
+    };
+    check([&] { return lock.acquire(); });
+    check([&] { return renewing_guard{lock.acquire()}; });
+}
+
 TEST_P(Events, ReportACommitInDoubtAsALoss) {
     event_recorder events{redis};
     auto held = lock.acquire();

@@ -33,6 +33,21 @@ TEST_P(Reading, SeesTheLastHoldersWrite) {
 using ReadingWithReconnect = Reading;
 INSTANTIATE_FOR_CONNECTIONS_WITH(ReadingWithReconnect, can_reconnect);
 
+TEST_P(ReadingWithReconnect, KeepsItsRepliesAfterACommitOrARelease) {
+    const auto reader = lock.reading({{"GET", "a"}});
+    const auto check = [&](const auto& acquire) {
+        inspect({"SET", "a", "old"});
+        auto committed = acquire();
+        committed.commit({{"SET", "a", "new"}});
+        EXPECT_EQ(committed.replies()[0].text(), "old");
+        auto released = acquire();
+        released.release();
+        EXPECT_EQ(released.replies()[0].text(), "new");
+    };
+    check([&] { return reader.acquire(); });
+    check([&] { return renewing_guard{reader.acquire()}; });
+}
+
 TEST_P(ReadingWithReconnect, IsRepeatedAfterALostReply) {
     inspect({"SET", "a", "1"});
     proxy.swallow_reply(matching_regex(" GET a$"));

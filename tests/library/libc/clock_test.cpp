@@ -94,13 +94,17 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
 using SafeUntil = library_fixture;
 
 TEST_F(SafeUntil, IsNotPostponedByAPauseBetweenItsTwoClocks) {
-    const auto held = px_lock{redis, "thing", {1h}}.acquire();
-    const auto end = held.safe_until();
-    const std::function<void()> pause = [] { std::this_thread::sleep_for(1s); };
-    on_clock_read = &pause;
-    const auto disturbed = held.safe_until();
-    on_clock_read = nullptr;
-    EXPECT_LT(disturbed, end + 500ms);
+    const auto postponement = [](const auto& held) {
+        const auto end = held.safe_until();
+        const std::function<void()> pause = [] { std::this_thread::sleep_for(1s); };
+        on_clock_read = &pause;
+        const auto disturbed = held.safe_until();
+        on_clock_read = nullptr;
+        return disturbed - end;
+    };
+    const px_lock lock{redis, "thing", {1h}};
+    EXPECT_LT(postponement(lock.acquire()), 500ms);
+    EXPECT_LT(postponement(renewing_guard{lock.acquire()}), 500ms);
 }
 
 using FailedCommit = library_fixture;
