@@ -60,7 +60,7 @@ enum class errc {
     forked = 29,           ///< The object was inherited through fork() and belongs to the parent process.
     unknown_master = 30,   ///< None of the sentinels that replied monitors a master of this name.
     no_resources = 32,     ///< This process has run out of threads, file descriptors or memory.
-    unavailable = 33,      ///< Any other error reply, such as a proxy's "upstream failure".
+    unavailable = 33,      ///< Any other error reply, such as a proxy's "upstream failure", or a reply in HTTP.
 };
 
 /// Returns the name of the enumerator, such as "timeout", or "unknown" for any other value.

@@ -24,6 +24,9 @@ public:
     using tcp_proxy::where;
 };
 
+/// What a load balancer may answer while Redis is away.
+inline const std::string http_503 = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n";
+
 [[nodiscard]] inline responder always(std::string bytes, ending then = ending::keep_open) {
     return [bytes = std::move(bytes), then](const seen_command&) { return fake_reply{bytes, then}; };
 }

@@ -90,6 +90,25 @@ TEST_F(Connection, ExplainsAPortThatExpectsTls) {
     EXPECT_THAT(error_of([&] { proxied.connect(); }).what(), Not(HasSubstr("TLS")));
 }
 
+TEST_F(Connection, ReportsAReplyInHttpAsTemporary) {
+    for (const auto& bytes : {http_503, http_503.substr(0, 2)}) {
+        const fake_server balancer{always(bytes, ending::close)};
+        for (const std::string login : {"", ":s3cret@"}) {
+            const connection client{"redis://" + login + balancer.where().text()};
+            const auto failure = error_of([&] { return client.command("INCR", "a"); });
+            EXPECT_EQ(failure.reason(), errc::unavailable);
+            EXPECT_EQ(failure.in_doubt(), login.empty()) << "a failed login sends no command";
+            EXPECT_THAT(failure.what(), AllOf(HasSubstr("answers in HTTP"), Not(HasSubstr("TLS"))));
+        }
+    }
+}
+
+TEST_F(Connection, DoesNotMistakeOtherRepliesForHttp) {
+    EXPECT_EQ(redis.command("ECHO", http_503).text(), http_503);
+    const fake_server other{always("HELLO\r\n")};
+    EXPECT_TRUE(fails_with(errc::protocol, [&] { return connection{other.url()}.command("PING"); }));
+}
+
 TEST_F(Connection, DoesNotSuggestTlsOnceItHasWorked) {
     fake_server gateway{always("+PONG\r\n")};
     const connection client{gateway.url()};

@@ -163,6 +163,24 @@ TEST_P(Waiting, ParkedThreadSurvivesAnOutageInWhichItMakesItsFirstAttempt) {
     EXPECT_TRUE(waits.back().get());
 }
 
+TEST_P(WaitingWithReconnect, SurvivesALoadBalancerThatAnswersInHttp) {
+    const fifo_lock ordered{redis, "ordered", {1min}};
+    inspect({"SET", ordered.main_key(), "another program"});
+    waits.push_back(start([this, ordered] { return !ordered.try_acquire_for(1h, stop).empty(); }));
+    for (int i = 0; i < 3; ++i)
+        start_waiting(lock);
+
+    const fake_server balancer{always(http_503, ending::close)};
+    proxy.redirect(balancer.where());
+    proxy.reset_connections();
+    std::this_thread::sleep_for(3s);
+    EXPECT_GT(balancer.connections_seen(), 0U);
+    proxy.redirect(server.tcp());
+    inspect({"DEL", lock.main_key(), ordered.main_key()});
+    for (auto& each : waits)
+        EXPECT_TRUE(each.get());
+}
+
 TEST_P(Waiting, ParkedThreadsEndAtAPermanentError) {
     for (int i = 0; i < 3; ++i)
         start_waiting(lock);

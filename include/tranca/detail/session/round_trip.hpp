@@ -146,11 +146,22 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
     }
 }
 
+/// Returns whether the unread input begins like an HTTP response, of which only a part may have arrived.
+[[nodiscard]] inline bool begins_like_http(const redisReader& reader) noexcept {
+    constexpr std::string_view http = "HTTP/";
+    const std::string_view unread{reader.buf + reader.pos, reader.len - reader.pos};
+    return starts_with(http, unread.substr(0, http.size()));
+}
+
 /// Returns the next reply if it has been received completely, and null otherwise.
 [[nodiscard]] inline redisReply* take_buffered_reply(redisContext& context) {
     for (;;) {
         void* next = nullptr;
+        const bool may_be_http = begins_like_http(*context.reader);  // hiredis discards input that it cannot parse.
         const int status = ::redisGetReplyFromReader(&context, &next);
+        if (context.err == REDIS_ERR_PROTOCOL && may_be_http)
+            throw error(errc::unavailable, "the peer answers in HTTP, so Redis is away or the port is wrong",
+                        effect::in_doubt);
         if (context.err == REDIS_ERR_OOM)
             throw error(errc::protocol, "the reply is too long or too deeply nested", effect::in_doubt);
         check(context, status);
