@@ -48,9 +48,9 @@ TEST_F(FailureMode, FifoLockIsStalledByAPausedWaiter) {
     held.release();
     EXPECT_TRUE(lock.try_acquire().empty());
     EXPECT_FALSE(lock.holder());
-    EXPECT_TRUE(lock.try_acquire_for(2'500ms));
+    EXPECT_TRUE(is_granted(lock.try_acquire_for(2'500ms)));
     proxy.forward_held();
-    EXPECT_TRUE(wait.get());
+    EXPECT_TRUE(is_granted(wait.get()));
 }
 
 TEST_F(FailureMode, ReaderThatAsksToWriteWaitsForItself) {

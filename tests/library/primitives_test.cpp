@@ -96,7 +96,8 @@ TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
     EXPECT_TRUE(rarely_polling.try_acquire_for(std::chrono::hours::min()).empty());
     EXPECT_TRUE(takes_between(200ms, 1s, [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(200ms).empty()); }));
     const auto releaser = call_after(10ms, [&] { held.release(); });
-    EXPECT_TRUE(takes_between(0ms, 2s, [&] { EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max())); }));
+    EXPECT_TRUE(takes_between(0ms, 2s,
+                              [&] { EXPECT_TRUE(is_granted(this->lock.try_acquire_for(std::chrono::hours::max()))); }));
 }
 
 TYPED_TEST(Primitive, ServesTheThreadsOfAConnectionInOrder) {
@@ -335,7 +336,7 @@ TYPED_TEST(Primitive, BacksOffDuringALongWait) {
 
 TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
     this->proxy.swallow_reply(this->grant());
-    EXPECT_TRUE(this->lock.try_acquire());
+    EXPECT_TRUE(is_granted(this->lock.try_acquire()));
     EXPECT_EQ(this->proxy.connections_seen(), 2U);
     EXPECT_TRUE(this->is_free());
 }
@@ -415,7 +416,7 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
     EXPECT_FALSE(held.extend());
     const auto other = this->make_rival_on(this->redis, {.ttl = 1s, .poll = 100ms});
     EXPECT_TRUE(other.try_acquire().empty());
-    EXPECT_TRUE(other.try_acquire_for(1s));
+    EXPECT_TRUE(is_granted(other.try_acquire_for(1s)));
 }
 
 TYPED_TEST(ServerLease, IsReportedByTheDestructorIfTheWorkHasOutlastedIt) {
@@ -485,7 +486,7 @@ TYPED_TEST(ServerLease, IsRequestedAgainIfConnectingHasUsedItUp) {
     const auto brief = this->make_on(slow, {.ttl = 10s, .margin = 9'500ms});
     brief.acquire().release();
     this->proxy.reset_connections();
-    EXPECT_TRUE(brief.try_acquire());
+    EXPECT_TRUE(is_granted(brief.try_acquire()));
 }
 
 TYPED_TEST(ServerLease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {

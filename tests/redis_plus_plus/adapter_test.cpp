@@ -76,7 +76,7 @@ TEST_F(OneServer, ReleasesAlthoughTheWholePoolIsStale) {
     use_all_connections();
     const auto replica = demoted(server);
     proxy.redirect(empty_server(1).tcp());
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
 }
 
 TEST_F(OneServer, IsRejectedAfterFork) {

@@ -102,7 +102,7 @@ private:
 
 // Runs a function in a forked process.
 //
-//     child_process holder{[&] { connection redis{url}; EXPECT_TRUE(px_lock(redis, "a").try_acquire()); }};
+//     child_process holder{[&] { connection redis{url}; px_lock(redis, "a").acquire().release(); }};
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //
 // The function may return an exit status. An exception, a failed EXPECT, a nonzero status or a fatal signal other than

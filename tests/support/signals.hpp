@@ -75,7 +75,7 @@ private:
 // Raises a signal every millisecond, so that blocking system calls fail with EINTR.
 //
 //     const signal_storm storm;                       // SIGALRM without SA_RESTART, until the end of the scope
-//     EXPECT_TRUE(lock.try_acquire_for(1s));
+//     EXPECT_TRUE(is_granted(lock.try_acquire_for(1s)));
 //     EXPECT_GT(storm.count(), 0u);
 //
 // Only one instance may exist at a time. The support code is not affected by the signals.

@@ -334,7 +334,7 @@ TEST_F(CommandFunction, IsProbedBeforeATransactionOnlyAfter100MsOfIdleness) {
 
 TEST_F(CommandFunction, DoesNotBlockOtherThreads) {
     after_command = [&](auto name, auto) {
-        if (name == "PING") std::thread{[&] { EXPECT_TRUE(lock.try_acquire()); }}.join();
+        if (name == "PING") std::thread{[&] { EXPECT_TRUE(is_granted(lock.try_acquire())); }}.join();
     };
     forwarding.command({"PING"});
 }

@@ -204,7 +204,9 @@ TEST_F(Batch, IncludesTheReleasesThatAreRepeated) {
     outage.end();
     proxy.delay_replies(100ms);
     EXPECT_TRUE(takes_between(0ms, 2s, [&] {
-        start_each(32, [&](int i) { EXPECT_TRUE(px_lock(single, std::to_string(i)).try_acquire()); }).clear();
+        start_each(32, [&](int i) {
+            EXPECT_TRUE(is_granted(px_lock(single, std::to_string(i)).try_acquire()));
+        }).clear();
     }));
 }
 

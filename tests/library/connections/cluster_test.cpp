@@ -149,7 +149,7 @@ TEST_F(RealCluster, ServesAWaiterWhileOthersWaitForAHungShard) {
     to.freeze();
     std::this_thread::sleep_for(200ms);
     from.checked_command({"SET", "lock:" + name, "another holder", "PX", "100"});
-    EXPECT_TRUE(takes_between(0ms, 800ms, [&] { EXPECT_TRUE(healthy.try_acquire_for(5s)); }));
+    EXPECT_TRUE(takes_between(0ms, 800ms, [&] { EXPECT_TRUE(is_granted(healthy.try_acquire_for(5s))); }));
     to.resume();
 }
 
@@ -173,7 +173,7 @@ TEST_F(RealCluster, LetsAWaitOutlastAMigration) {
     set.begin_move(slot, from, to);
     EXPECT_TRUE(fails_with(errc::try_again, [&] { return lock.try_acquire_for(100ms); }));
     const auto migration = call_after(3s, [&] { set.end_move(slot, from, to); });
-    EXPECT_TRUE(lock.try_acquire_for(1min));
+    EXPECT_TRUE(is_granted(lock.try_acquire_for(1min)));
 }
 
 TEST_F(RealCluster, ExplainsThatItLacksADatabase) {

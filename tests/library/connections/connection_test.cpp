@@ -193,7 +193,7 @@ TEST_F(Connection, NeedsNoPermissionForPing) {
 TEST_F(Connection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
     const acl_user user{server, "no-zrem", {"~*", "+@all", "-zrem"}};
     connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
-    EXPECT_TRUE(px_lock(limited, "a").try_acquire());
+    EXPECT_TRUE(is_granted(px_lock(limited, "a").try_acquire()));
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return clock_semaphore(limited, "b", 1).acquire(); }));
 }
 
@@ -650,7 +650,7 @@ TEST_F(FailedRelease, DoesNotKeepItsLockBusyWhileAnotherThreadSweeps) {
     proxy.hold(matching_regex("lock:first"));
     const joining_thread sweeper{[&] { px_lock{proxied, "other"}.acquire().release(); }};
     EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
     proxy.forward_held();
 }
 

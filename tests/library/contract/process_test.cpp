@@ -112,9 +112,9 @@ TEST_P(HostProcessOfContexts, NeverGivesAFiberTheReplyOfAnother) {
     EXPECT_TRUE(lock.try_acquire().empty());
 
     static std::function<void()> second_fiber;
-    bool is_granted = false;
+    bool was_granted = false;
     std::promise<std::optional<error>> second_result;
-    second_fiber = [&] { second_result.set_value(thrown_by([&] { is_granted = !lock.try_acquire().empty(); })); };
+    second_fiber = [&] { second_result.set_value(thrown_by([&] { was_granted = !lock.try_acquire().empty(); })); };
     const auto previous_handler = std::signal(SIGUSR2, [](int) { second_fiber(); });
 
     proxy.delay_replies(300ms, matching_regex("heartbeat"));
@@ -125,7 +125,7 @@ TEST_P(HostProcessOfContexts, NeverGivesAFiberTheReplyOfAnother) {
     first.join();
     std::signal(SIGUSR2, previous_handler);
 
-    EXPECT_FALSE(is_granted);
+    EXPECT_FALSE(was_granted);
     const bool has_one_context = kind.name == "factory"sv || kind.name == "borrowed"sv;
     EXPECT_EQ(failure.has_value(), has_one_context);
 }

@@ -103,10 +103,10 @@ protected:
         std::this_thread::sleep_for(300ms);
         end_fault();
         inspect(*master, {"DEL", primitive.main_key(), second_key});
-        bool is_granted = false;
-        const auto failure = thrown_by([&] { is_granted = waiter.get(); });
-        EXPECT_TRUE(failure || is_granted);
-        return is_granted;
+        bool was_granted = false;
+        const auto failure = thrown_by([&] { was_granted = waiter.get(); });
+        EXPECT_TRUE(failure || was_granted);
+        return was_granted;
     }
 
     void inject_fault() {

@@ -268,7 +268,7 @@ TEST_P(Renewing, StopsAfterMaxHoldEvenIfTheJobKeepsWriting) {
     ASSERT_TRUE(eventually(4 * ttl, is_lost));
     EXPECT_GT(since_start.elapsed(), 2 * ttl);
     EXPECT_LT(since_start.elapsed(), 3 * ttl);
-    EXPECT_TRUE(rival.try_acquire_for(ttl));
+    EXPECT_TRUE(is_granted(rival.try_acquire_for(ttl)));
     held = {};
     EXPECT_EQ(losses, 1);
     EXPECT_THAT(last_loss, HasSubstr("max_hold"));

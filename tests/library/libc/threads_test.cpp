@@ -142,7 +142,7 @@ TEST_F(QuorumThread, ThatCannotStartIsStartedByTheNextAttempt) {
     threads_left = 0;
     EXPECT_TRUE(fails_with(errc::no_resources, lock_key, [&] { return lock.try_acquire(); }));
     threads_left = plenty_of_threads;
-    EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
+    EXPECT_TRUE(is_granted(lock.try_acquire_for(generous_timeout)));
 }
 
 using ThreadForALookup = named_sentinel_fixture;

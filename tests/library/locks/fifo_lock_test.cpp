@@ -41,7 +41,7 @@ TEST_F(FifoLock, WakesTheNextWaiterByAReleaseOrACommitOfOneRequest) {
     proxy.forget_commands();
     held.commit({{"INCR", "done"}});
     EXPECT_EQ(proxy.commands().size(), 1U);
-    EXPECT_TRUE(promptly(second));
+    EXPECT_TRUE(is_granted(promptly(second)));
     EXPECT_THAT(raw.keys(), ElementsAre("done", fences));
 }
 
@@ -55,7 +55,7 @@ TEST_F(FifoLock, RestoresTheOrderAfterLosingItsQueue) {
         proxy.forward_held();
         EXPECT_TRUE(comes_to_have_tickets(2));
         EXPECT_EQ(held.release(), release_result::released);
-        EXPECT_TRUE(promptly(first));
+        EXPECT_TRUE(is_granted(promptly(first)));
         held = promptly(second);
     }
 }
@@ -124,7 +124,7 @@ TEST_F(FifoLock, KeepsThePlaceOfAWaiterThatRarelyPolls) {
     held.release();
     EXPECT_TRUE(rival.try_acquire().empty());
     EXPECT_EQ(wait.wait_for(1s), std::future_status::ready);
-    EXPECT_TRUE(wait.get());
+    EXPECT_TRUE(is_granted(wait.get()));
     EXPECT_EQ(raw.calls("blpop"), 0);
 }
 
@@ -140,7 +140,7 @@ TEST_F(FifoLock, HandsOverPromptlyWithTheDocumentedPermissionsOrWithoutWakeUps) 
         auto wait = enqueue(fifo_lock{connection{user.url()}, "thing"});
         EXPECT_TRUE(first.extend());
         EXPECT_EQ(first.release(), release_result::released);
-        EXPECT_TRUE(promptly(wait));
+        EXPECT_TRUE(is_granted(promptly(wait)));
         EXPECT_EQ(raw.calls("blpop") > earlier_blocks, change == "+eval"sv);
     }
 }
@@ -152,7 +152,7 @@ TEST_F(FifoLock, StopsBlockingBehindAProxyThatHangsUp) {
     proxy.reset_held();
     std::this_thread::sleep_for(2s);
     held.release();
-    EXPECT_TRUE(promptly(wait));
+    EXPECT_TRUE(is_granted(promptly(wait)));
     EXPECT_EQ(proxy.commands(named("BLPOP")), 1U);
 }
 
@@ -167,7 +167,7 @@ TEST_F(FifoLock, BlocksAgainTenSecondsAfterARejection) {
     std::this_thread::sleep_for(3s);
     EXPECT_GT(raw.calls("blpop"), 0);
     held.release();
-    EXPECT_TRUE(promptly(wait));
+    EXPECT_TRUE(is_granted(promptly(wait)));
 }
 
 TEST_F(FifoLock, PausesBlockingOnlyAfterTwoFailuresInARow) {
@@ -186,7 +186,7 @@ TEST_F(FifoLock, PausesBlockingOnlyAfterTwoFailuresInARow) {
     EXPECT_GT(blocks_after(1), 1U);
     EXPECT_EQ(blocks_after(2), 0U);
     held.release();
-    EXPECT_TRUE(promptly(wait));
+    EXPECT_TRUE(is_granted(promptly(wait)));
 }
 
 TEST_F(FifoLock, EndsATimedWaitWithinThreeTimeoutsOfItsDeadline) {
@@ -207,7 +207,7 @@ TEST_F(FifoLock, StopsBlockingIfTheServerRefusesAnotherContext) {
     EXPECT_TRUE(held.extend());
     std::this_thread::sleep_for(100ms);
     EXPECT_TRUE(takes_between(0ms, 300ms, [&] { held.release(); }));
-    EXPECT_TRUE(promptly(wait));
+    EXPECT_TRUE(is_granted(promptly(wait)));
 }
 
 TEST_F(FifoLock, IsExtendedAndReleasedWhileHundredsOfKeysAreAwaited) {

@@ -20,7 +20,7 @@ TEST_F(Interop, RespectsHoldersThatUseTheBooksCode) {
     EXPECT_EQ(raw.checked_command({"ZRANK", "market::owner", "theirs"}), 1);
     EXPECT_TRUE(semaphore.try_acquire().empty());
     raw.checked_command({"ZREM", "market:", "theirs"});
-    EXPECT_TRUE(semaphore.try_acquire());
+    EXPECT_TRUE(is_granted(semaphore.try_acquire()));
 }
 
 // A client that uses redis-py's Lock. Its arguments are the port, the lock name, and either "try" (make one attempt) or

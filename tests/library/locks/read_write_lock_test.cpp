@@ -103,13 +103,13 @@ TEST_F(ReadWriteLock, ServesBothSidesInOrderAndAdjacentReadersTogether) {
     auto first = enqueue(elsewhere().read(), 2), second = enqueue(elsewhere().read(), 3);
     auto late_writer = enqueue(elsewhere().write(), 4), late_reader = enqueue(elsewhere().read(), 5);
     held.release();
-    EXPECT_TRUE(promptly(writer));
+    EXPECT_TRUE(is_granted(promptly(writer)));
     held = promptly(first);
-    EXPECT_TRUE(promptly(second));
+    EXPECT_TRUE(is_granted(promptly(second)));
     EXPECT_EQ(late_reader.wait_for(1s), std::future_status::timeout);
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_TRUE(promptly(late_writer));
-    EXPECT_TRUE(promptly(late_reader));
+    EXPECT_TRUE(is_granted(promptly(late_writer)));
+    EXPECT_TRUE(is_granted(promptly(late_reader)));
     EXPECT_THAT(raw.keys(), ElementsAre(fences));
 }
 
@@ -122,7 +122,7 @@ TEST_F(ReadWriteLock, AdmitsAReaderWhenTheWriterAheadGivesUp) {
     auto reader = enqueue(elsewhere().read(), 2);
     stop.request_stop();
     EXPECT_TRUE(writer.get().empty());
-    EXPECT_TRUE(promptly(reader));
+    EXPECT_TRUE(is_granted(promptly(reader)));
 }
 
 TEST_F(ReadWriteLock, AdmitsAHundredWaitingThreadsTogether) {

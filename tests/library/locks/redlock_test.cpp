@@ -171,7 +171,7 @@ TEST_F(Redlock, RejectsBadMastersBeforeConnecting) {
     EXPECT_TRUE(rejects("thread-safe", {forwarding(delivery::at_most_once, thread_safety::single_threaded)}));
     EXPECT_TRUE(rejects("at_most_once", {forwarding(delivery::may_resend, thread_safety::thread_safe)}));
     EXPECT_EQ(nodes[0].proxy.connections_seen(), 0U);
-    EXPECT_TRUE(redlock(quorum{{suitable}}, "thing").try_acquire());
+    EXPECT_TRUE(is_granted(redlock(quorum{{suitable}}, "thing").try_acquire()));
 }
 
 TEST_F(Redlock, TakesTwoUrlsInBracesForTwoMasters) {
@@ -191,7 +191,7 @@ TEST_F(Redlock, NeedsAMajorityAndLeavesNoKeyWithoutOne) {
     EXPECT_TRUE(redlock(connect(), "thing").try_acquire().empty());
     EXPECT_EQ(keys(), "11100");
     run_on(first(1), {"DEL", lock_key});
-    EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
+    EXPECT_TRUE(is_granted(lock.try_acquire_for(generous_timeout)));
     EXPECT_TRUE(keys_become("01100"));
 }
 
@@ -227,7 +227,7 @@ TEST_F(Redlock, LetsSlowerMastersDecideASplitVote) {
     occupy(first(1));
     delay(first(3), 400ms);
     delay(last(2), 500ms);
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
 }
 
 TEST_F(Redlock, WaitsForSilentMastersInOnlyTheFirstSplitVote) {
@@ -251,7 +251,7 @@ TEST_F(Redlock, WaitsForFarMastersToDecideASplitVote) {
     occupy(first(1));
     delay(last(2), 70ms);
     for (int i = 0; i < 3; ++i) {
-        EXPECT_TRUE(lock.try_acquire());
+        EXPECT_TRUE(is_granted(lock.try_acquire()));
         std::this_thread::sleep_for(1s);
     }
 }
@@ -297,7 +297,7 @@ TEST_F(Redlock, VotesAgainWithoutAWaitIfItsRivalsHaveWithdrawn) {
         occupy(last(3));
         delay(last(3), 100ms);
         const auto withdrawal = call_after(50ms, [&] { run_on(last(3), {"DEL", lock_key}); });
-        EXPECT_TRUE(is_wait ? lock.try_acquire_for(0s) : lock.try_acquire());
+        EXPECT_TRUE(is_granted(is_wait ? lock.try_acquire_for(0s) : lock.try_acquire()));
         heal(nodes);
     }
 }
@@ -356,7 +356,7 @@ TEST_F(Redlock, KeepsNoBacklogForASilentMaster) {
     EXPECT_LE(thread_count(), threads);
     heal(nodes);
     disconnect(last(2));
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
     EXPECT_LT(nodes[0].proxy.commands().size(), 10U);
 }
 
@@ -380,7 +380,7 @@ TEST_F(Redlock, RepeatsAFailedReleaseBeforeItsNextRequest) {
     held = {};
     EXPECT_TRUE(keys_become("11100"));
     heal(nodes);
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
     EXPECT_TRUE(keys_become("00000"));
 }
 
@@ -621,7 +621,7 @@ TEST_F(Redlock, WorksAsALockable) {
         std::this_thread::sleep_for(3s);
         EXPECT_TRUE(rival.try_acquire().empty());
     }
-    EXPECT_TRUE(rival.try_acquire_for(500ms));
+    EXPECT_TRUE(is_granted(rival.try_acquire_for(500ms)));
 }
 
 TEST_F(Redlock, RejectsACommitAndStaysHeld) {

@@ -44,7 +44,7 @@ TEST_F(TimeoutLock, IsTheOnlyLockThatGivesAForeignKeyATtl) {
 // TTL returns 0 during the last half second, which the book's first printing mistook for a missing TTL.
 TEST_F(TimeoutLock, DoesNotProlongAnExpiringKey) {
     raw.set("lock:thing", "dead", 400ms);
-    EXPECT_TRUE(timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s));
+    EXPECT_TRUE(is_granted(timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s)));
 }
 
 TEST_F(TimeoutLock, ReleasesItsKeyIfItsTtlIsRejected) {

@@ -29,7 +29,7 @@ TYPED_TEST(Permit, IsGrantedUpToTheLimit) {
     EXPECT_TRUE(permits.try_acquire().empty());
     EXPECT_EQ(this->members(), 3);
     held[1].release();
-    EXPECT_TRUE(permits.try_acquire());
+    EXPECT_TRUE(is_granted(permits.try_acquire()));
 }
 
 TYPED_TEST(Permit, IsAvailableOnceItHasExpired) {

@@ -31,7 +31,7 @@ TEST_F(Overtaking, ExceedsTheLimitOfAFairSemaphore) {
 TEST_F(FairSemaphore, ReportsAnOverflowOfItsCounterAndLeavesNothing) {
     const fair_semaphore permits{redis, "thing", 1};
     raw.set("thing:counter", std::to_string((std::int64_t{1} << 53) - 1));
-    EXPECT_TRUE(permits.try_acquire());
+    EXPECT_TRUE(is_granted(permits.try_acquire()));
     EXPECT_TRUE(fails_with(errc::server, "overflowed", [&] { return permits.try_acquire(); }));
     EXPECT_THAT(raw.keys(), ElementsAre("thing:counter"));
 }

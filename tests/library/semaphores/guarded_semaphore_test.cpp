@@ -131,12 +131,12 @@ TEST_F(HelperLock, GivesASecondChanceIfThePermitExpiresDuringItsRelease) {
     const guarded_semaphore permits{own, "thing", 1, {10s, 9'500ms}};  // The expired permit has to be released first.
     permits.acquire().release();
     proxy.hold(matching_regex("^EVAL[^]* lock:thing"));
-    EXPECT_TRUE(takes_between(1s, 2s, [&] { EXPECT_TRUE(permits.try_acquire_for(0s)); }));
+    EXPECT_TRUE(takes_between(1s, 2s, [&] { EXPECT_TRUE(is_granted(permits.try_acquire_for(0s))); }));
 }
 
 TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
     raw.set("lock:thing", "another", 1s);
-    EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());
+    EXPECT_TRUE(is_granted(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire()));
 }
 
 TEST_F(HelperLock, RejectsBadOptions) {
