@@ -1,4 +1,5 @@
-# Runs the extended test suite every night. tests/run-extended describes its stages.
+# Runs the extended test suite every night, and the two commands of the README with the newest packages.
+# tests/run-extended describes its stages.
 name: Nightly
 
 on:
@@ -67,3 +68,20 @@ jobs:
             build/conda/*.log
             build/fuzz/found
             build/*/fault-histories
+
+  # A new compiler, CMake, GoogleTest or Redis breaks this job before it reaches the distributions of most users.
+  debian-testing:
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [tests/run, bench/run]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:testing
+      options: --init
+    steps:
+      - name: Install git for the checkout
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v7
+      - run: ${{ matrix.command }}
