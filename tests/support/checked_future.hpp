@@ -2,7 +2,7 @@
 // the result.
 //
 //     auto waiter = in_background([&] { return lock.acquire(); });
-//     EXPECT_TRUE(waiter.get());
+//     EXPECT_TRUE(is_granted(waiter.get()));
 #pragma once
 
 #include <gtest/gtest.h>

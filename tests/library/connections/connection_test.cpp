@@ -611,7 +611,7 @@ TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
     for (const char* const command : {"HELLO 3", "CLIENT TRACKING ON", "GET cached"})
         ASSERT_FALSE(run(command).is_error());
     raw.set("cached", "changed");
-    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_TRUE(is_granted(lock.try_acquire()));
     EXPECT_GE(pushes, 1);
 #endif
 }
