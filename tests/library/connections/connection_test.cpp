@@ -98,7 +98,8 @@ TEST_F(Connection, ReportsAReplyInHttpAsTemporary) {
             const auto failure = error_of([&] { return client.command("INCR", "a"); });
             EXPECT_EQ(failure.reason(), errc::unavailable);
             EXPECT_EQ(failure.in_doubt(), login.empty()) << "a failed login sends no command";
-            EXPECT_THAT(failure.what(), AllOf(HasSubstr("answers in HTTP"), Not(HasSubstr("TLS"))));
+            EXPECT_THAT(failure.what(), HasSubstr(balancer.where().text() + ": the peer answers in HTTP"));
+            EXPECT_THAT(failure.what(), Not(HasSubstr("TLS")));
         }
     }
 }

@@ -127,7 +127,9 @@ protected:
         }
     } catch (const error& failure) {
         // Add the server's address, because the caller may use many servers. Errors from connecting already have it.
-        const bool lacks_address = failure.reason() == errc::timeout || failure.reason() == errc::connection_lost;
+        const auto reason = failure.reason();
+        const bool lacks_address =
+            reason == errc::timeout || reason == errc::connection_lost || reason == errc::unavailable;
         if (!lacks_address || address_.empty()) throw;
         throw with_text(failure, printable(address_) + ": " + failure.text());
     }

@@ -150,7 +150,8 @@ inline void write_through_hiredis(redisContext& context, std::string_view reques
 [[nodiscard]] inline bool begins_like_http(const redisReader& reader) noexcept {
     constexpr std::string_view http = "HTTP/";
     const std::string_view unread{reader.buf + reader.pos, reader.len - reader.pos};
-    return starts_with(http, unread.substr(0, http.size()));
+    const auto arrived = unread.substr(0, http.size());
+    return !arrived.empty() && starts_with(http, arrived);
 }
 
 /// Returns the next reply if it has been received completely, and null otherwise.
