@@ -12,7 +12,7 @@ std::atomic<std::thread::id> thread_without_memory;  // Only its next allocation
 
 }  // namespace
 
-// A sanitizer checks that new and delete match, so all forms for single objects are replaced together.
+// A sanitizer checks that new and delete match, so delete is replaced too.
 [[gnu::noinline]] void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
     if (thread_without_memory != std::this_thread::get_id()) return std::malloc(size);
     thread_without_memory = std::thread::id{};
@@ -26,6 +26,7 @@ void* operator new(std::size_t size) {
 
 [[gnu::noinline]] void operator delete(void* memory) noexcept { std::free(memory); }
 void operator delete(void* memory, std::size_t) noexcept { operator delete(memory); }
+void operator delete(void* memory, const std::nothrow_t&) noexcept { operator delete(memory); }
 
 namespace tranca::testing {
 namespace {
