@@ -5,6 +5,7 @@
 //
 // A leader that was paused, or whose lock Redis has lost, may briefly work beside its successor. Its fencing token
 // therefore serves as a term number, and receivers must reject a term below the largest that they have seen.
+// They must also accept each term from only one leader, because two masters can issue equal tokens in a failover.
 
 #include <atomic>
 #include <chrono>

@@ -53,8 +53,8 @@ struct connection_options {
     std::string sentinel_password{};          ///< The password of the sentinels, or empty if they have none.
 
     /// A request first asks where the master is, unless another one has done so within this time. The default is 250 ms
-    /// with Sentinel and 1 s in a Cluster. A host name is resolved again only if this is set, because requests
-    /// wait for that lookup, so that dead DNS can end a lease. See "DNS timeout" in docs/deployment.md.
+    /// with Sentinel and 1 s in a Cluster. A host name is resolved again only if this is set, because a renewal may
+    /// have to wait for that lookup, so that dead DNS can end a lease. See "DNS timeout" in docs/deployment.md.
     std::optional<timespan> check_every{};
 
     /// Supplies the password for each new context, except on the sentinels, for credentials that expire. With Sentinel
