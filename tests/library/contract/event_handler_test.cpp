@@ -100,12 +100,12 @@ TEST_P(EventsOfRenewal, EndEachHoldOnce) {
 TEST_P(EventsOfRenewal, SayThatACommitInDoubtMayHaveTakenEffect) {
     event_recorder events{redis};
     const auto loss_of = [&](auto held) {
-        events.take();
+        EXPECT_EQ(events.take(), "asked acquired");
         proxy.swallow_reply(matching_regex(" INCR "));
         EXPECT_THROW(held.commit({{"INCR", "done"}}), error);
         held.release();
         const auto loss = events.entries().at(0);
-        EXPECT_EQ(loss.type, event::kind::lease_lost);
+        EXPECT_EQ(events.take(), "lease_lost release_expired");
         return loss.detail;
     };
     EXPECT_THAT(loss_of(lock.acquire()), HasSubstr("may have taken effect"));
