@@ -54,7 +54,7 @@ struct connection_options {
 
     /// A request first asks where the master is, unless another one has done so within this time. The default is 250 ms
     /// with Sentinel and 1 s in a Cluster. A host name is resolved again only if this is set, because a renewal may
-    /// have to wait for that lookup, so that dead DNS can end a lease. See "DNS timeout" in docs/deployment.md.
+    /// have to wait for that lookup. Dead DNS can then end a lease. See "DNS timeout" in docs/deployment.md.
     std::optional<timespan> check_every{};
 
     /// Supplies the password for each new context, except on the sentinels, for credentials that expire. With Sentinel
