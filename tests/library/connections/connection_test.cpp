@@ -110,6 +110,21 @@ TEST_F(Connection, DoesNotMistakeOtherRepliesForHttp) {
     EXPECT_TRUE(fails_with(errc::protocol, [&] { return connection{other.url()}.command("PING"); }));
 }
 
+// hiredis keeps a bulk string behind its length, so only a status can look like HTTP.
+TEST_F(Connection, DoesNotMistakeAStatusInFragmentsForHttp) {
+    proxy.fragment_replies(1, 10ms);
+    EXPECT_EQ(proxied.command("EVAL", "return {ok = 'HTTP/1.1'}", 0).text(), "HTTP/1.1");
+}
+
+// The earlier reply is still in the buffer of hiredis.
+TEST_F(Connection, RecognizesHttpOnAContextThatHasWorked) {
+    fake_server balancer{always("+PONG\r\n")};
+    const connection client{balancer.url()};
+    client.connect();
+    balancer.reply_with(always(http_503, ending::close));
+    EXPECT_TRUE(fails_with(errc::unavailable, "HTTP", [&] { return client.command("PING"); }));
+}
+
 TEST_F(Connection, DoesNotSuggestTlsOnceItHasWorked) {
     fake_server gateway{always("+PONG\r\n")};
     const connection client{gateway.url()};

@@ -242,6 +242,16 @@ TEST_P(Renewing, BlamesALossOnTheLastFailedRenewal) {
     EXPECT_THAT(last_loss, HasSubstr(failure.what()));
 }
 
+// max_hold stops the background renewals, which would record the failure again.
+TEST_P(Renewing, BlamesALossOnAFailedRenewalDespiteALaterTransaction) {
+    renewing_guard held{job.acquire(), reporting(1ms)};
+    const auto rejection = renewals_rejected();
+    const auto failure = error_of([&] { return held.extend(); });
+    held.transaction({{"INCR", "done"}});
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return losses > 0; }));
+    EXPECT_THAT(last_loss, HasSubstr(failure.what()));
+}
+
 TEST_P(Renewing, DoesNotBlameALossOnFailuresThatItHasSurvived) {
     renewing_guard held{job.acquire(), reporting(1ms)};
     auto rejection = renewals_rejected();
