@@ -33,6 +33,15 @@ install(
         "${PROJECT_BINARY_DIR}/package/tranca-config-version.cmake" "${PROJECT_SOURCE_DIR}/cmake/FindHiredis.cmake"
   DESTINATION "${tranca_package_dir}")
 
+# The build tree has the same package, because a parent project cannot export() a target that links tranca without it.
+export(EXPORT tranca_targets NAMESPACE tranca:: FILE "${PROJECT_BINARY_DIR}/package/tranca-targets.cmake")
+configure_file(cmake/FindHiredis.cmake "${PROJECT_BINARY_DIR}/package/FindHiredis.cmake" COPYONLY)
+
+# export() would fail if the parent project's own fmt is in no export set, so that dependency must be optional.
+get_target_property(tranca_libraries tranca_header_only INTERFACE_LINK_LIBRARIES)
+list(TRANSFORM tranca_libraries REPLACE "fmt::fmt" "$<TARGET_NAME_IF_EXISTS:fmt::fmt>")
+set_property(TARGET tranca_header_only PROPERTY INTERFACE_LINK_LIBRARIES ${tranca_libraries})
+
 # pkg-config: paths are relative to the .pc file, so that the tree may be moved.
 list(TRANSFORM TRANCA_SYSTEM_LIBRARIES PREPEND -l OUTPUT_VARIABLE TRANCA_PC_LIBS)
 if(NOT MSVC)

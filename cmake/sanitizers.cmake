@@ -1,4 +1,4 @@
-# TRANCA_SANITIZE instruments the library and everything that links to it in this build. The flags are not exported.
+# TRANCA_SANITIZE instruments the library and everything that links to it in this build. The flags are not installed.
 if(TRANCA_SANITIZE STREQUAL "")
   set(tranca_sanitizers "")
 elseif(TRANCA_SANITIZE STREQUAL "address")
