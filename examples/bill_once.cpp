@@ -5,6 +5,10 @@
 // The lock keeps two workers from taking the same invoice number, but not one order from being billed twice in a row.
 // For that, the invoice is named after its order, and each attempt looks for it under the lock. If this program fails,
 // the order may or may not have been billed, so run it again. Its pauses add up to 55 s, which outlasts a failover.
+//
+// "Exactly once" holds only while Redis keeps its data. A failover, or a crash without `appendfsync always`, can lose
+// an acknowledged invoice, whose number then goes to another order. Invoices that must survive that belong in a
+// database, as docs/concepts.md describes under "Fencing tokens".
 
 #include <chrono>
 #include <iostream>

@@ -30,7 +30,8 @@ int main(int argc, char** argv) try {
             fmt::print(stderr, "the lock has expired\n");
             return 1;
         }
-        // A pause can begin after that check, so real storage must reject a token below the largest it has seen.
+        // A pause can begin after that check, so real storage must check the token. Claim the storage once, before
+        // the first read, with a token above all earlier ones. It then accepts only that token (see docs/concepts.md).
         fmt::print("writing invoice {} with fencing token {}\n", invoice, held.fence().value());
         std::fflush(stdout);
         std::this_thread::sleep_for(100ms);

@@ -7,6 +7,7 @@
 
 #include <cstdio>
 #include <future>
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -21,7 +22,9 @@ namespace {
 // same money. The seller needs none, because nothing depends on that balance.
 //
 // A call can pay and still throw, if the reply to its commit is lost. The inventory therefore records the ID of each
-// purchase, so that a retry with the same ID returns true without paying again.
+// purchase, so that a retry with the same ID returns true without paying again. IDs must be unique across processes and
+// runs. A refusal is not recorded, so calls with the same ID must not overlap, or one could pay after the other has
+// returned false. If a caller can repeat a request while its first attempt is still retrying, record refusals too.
 bool buy(const tranca::connection& redis, const std::string& id, const std::string& buyer, const std::string& item) {
     const auto inventory = "{market}:inventory:" + buyer;
     auto held = tranca::multi_lock{redis, {"{market}:item:" + item, "{market}:user:" + buyer}}.acquire();
@@ -42,13 +45,17 @@ bool buy(const tranca::connection& redis, const std::string& id, const std::stri
     return true;
 }
 
+std::string random_id() {
+    std::random_device random;
+    return fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
     if (argc < 2) throw std::invalid_argument{"usage: market_under_several_locks URL"};
     tranca::connection redis{argv[1]};
     const std::vector<std::string> items{"lamp", "desk", "vase", "rug", "clock", "chair"};
-    redis.command("DEL", "{market}:inventory:alice", "{market}:inventory:bob");  // An earlier run used the same IDs.
     redis.command("HSET", "{market}:funds", "alice", 25, "bob", 25, "seller", 0);
     for (const auto& item : items)
         redis.command("ZADD", "{market}:offers", 9.99, item);
@@ -60,8 +67,7 @@ int main(int argc, char** argv) try {
     std::vector<std::future<bool>> purchases;
     for (const auto& item : items)
         for (const char* const buyer : {"alice", "bob"})
-            purchases.push_back(
-                std::async(std::launch::async, buy_and_retry, std::to_string(purchases.size()), buyer, item));
+            purchases.push_back(std::async(std::launch::async, buy_and_retry, random_id(), buyer, item));
     int sold = 0;
     for (auto& purchase : purchases)
         sold += purchase.get() ? 1 : 0;

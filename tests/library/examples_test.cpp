@@ -1,4 +1,6 @@
 // The examples, each of which runs as a process against the test's server.
+#include <set>
+
 #include "library/fixtures/library_fixture.hpp"
 #include "support/cluster_fixture.hpp"
 
@@ -47,11 +49,21 @@ TEST_F(Examples, NeedAUrlRatherThanUsingTheLocalServer) {
 
 TEST_F(Examples, SellEachItemOnceAndOverdrawNobodyAlthoughEachPurchaseIsRetried) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
-        raw.checked_command({"HSET", "{market}:inventory:alice", "0", "lamp"});  // As after a run that was killed.
         EXPECT_THAT(output_of(name),
                     ElementsAre("4 items sold", "alice has 5.02", "bob has 5.02", "the seller has 39.96"));
         EXPECT_THAT(raw.keys(), IsEmpty());
     }
+}
+
+TEST_F(Examples, GiveThePurchasesOfEachRunTheirOwnIds) {
+    for (const auto* const name :
+         {"market_under_one_lock", "market_under_one_lock", "market_under_several_locks", "market_under_several_locks"})
+        run_example(name, {proxy.url()});
+    std::set<std::string> ids;
+    for (const auto& command : proxy.commands())
+        if (command.arguments.front() == "HEXISTS") ids.insert(command.arguments.back());
+    constexpr std::size_t purchases_per_run = 12;
+    EXPECT_EQ(ids.size(), 4 * purchases_per_run);
 }
 
 TEST_F(Examples, LimitEachAccountToFiveCalls) {
@@ -93,6 +105,35 @@ TEST_F(Examples, TransferOnceForEachId) {
     for (const auto* const id : {"T-17", "T-18", "T-17"})
         run_example("readers_and_writer", {server.url(), "10", id});
     EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has -20 and bob has 20"));
+}
+
+TEST_F(Examples, TransferInEitherDirection) {
+    run_example("readers_and_writer", {server.url(), "10", "T-17", "alice", "bob"});
+    run_example("readers_and_writer", {server.url(), "25", "T-18", "bob", "alice"});
+    EXPECT_THAT(output_of("readers_and_writer"), ElementsAre("alice has 15 and bob has -15"));
+}
+
+TEST_F(Examples, RejectATransferWithinOneAccount) {
+    EXPECT_THAT(run_example("readers_and_writer", {server.url(), "10", "T-17", "alice", "alice"}, 1),
+                ElementsAre("the accounts must differ"));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(Examples, RejectAnAccountThatIsTheRecordOfATransfer) {
+    EXPECT_THAT(run_example("readers_and_writer", {server.url(), "10", "T-17", "transfer:T-17", "bob"}, 1),
+                ElementsAre("there is no such account"));
+    EXPECT_THAT(run_example("readers_and_writer", {server.url(), "10", "T-17", "alice", "transfer:T-18"}, 1),
+                ElementsAre("there is no such account"));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(Examples, RejectAnAmountThatIsNotAPositiveInteger) {
+    for (const std::string amount : {"9.99", "1,000", "1e3", "10 ", "0", "-10", "", "ten", "99999999999999999999"}) {
+        SCOPED_TRACE(amount);
+        EXPECT_THAT(run_example("readers_and_writer", {server.url(), amount, "T-17"}, 1),
+                    ElementsAre(HasSubstr("the amount must be")));
+    }
+    EXPECT_THAT(raw.keys(), IsEmpty());
 }
 
 TEST_F(Examples, DoNotOverwriteAnAccountOfAnotherType) {
