@@ -21,8 +21,9 @@ inline namespace TRANCA_ABI {
 /// `refresh_permit`, which updates the timestamp and keeps the rank. Both scripts are in
 /// detail/leases/permit_store.hpp.
 ///
-/// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. If another client
-/// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
+/// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. Clients that overtake
+/// it in between do not count against it, so any number of racing clients can get a permit. Under contention, it
+/// exceeds its limit more often than a clock_semaphore with synchronized clocks. guarded_semaphore fixes this.
 ///
 /// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
 /// key**, so an attempt deletes the members of any other sorted set with that name.
