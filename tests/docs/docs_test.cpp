@@ -15,18 +15,24 @@ const example examples[] = {
 #include "examples.inc"
 };
 
+constexpr auto cache_key = "cache:{report}";
+constexpr auto cache_refill = R"("SET", "cache:{report}")";
+constexpr auto cache_invalidation = R"("DEL", "cache:{report}")";
+
 class DocumentedExample : public redis_fixture, public ::testing::WithParamInterface<example> {
 protected:
-    // Some examples write only if there is a lamp to sell.
+    // Some examples write only if there is a lamp to sell, or a cached value to delete.
     DocumentedExample() {
         raw.checked_command({"ZADD", "market", "9.99", "lamp"});
         raw.checked_command({"SADD", "stock", "lamp"});
+        if (GetParam().contains(cache_invalidation)) raw.set(cache_key, "the old result");
     }
 
-    /// Starts the example. snippet_runner.hpp lists the values of `fault`.
-    [[nodiscard]] static process start(const address& where, const std::string& fault = "") {
+    /// Starts an example. snippet_runner.hpp lists the values of `fault`.
+    [[nodiscard]] static process start(const address& where, const std::string& fault = "",
+                                       const example& which = GetParam()) {
         const std::string directory = TRANCA_EXAMPLE_DIRECTORY "/";
-        const auto& [name, program, code] = GetParam();
+        const auto& [name, program, code] = which;
         const auto port = std::to_string(where.port);
         if (program != name) return process::start({directory + program, port, name, fault});
         return process::start({directory + name, port});
@@ -81,6 +87,47 @@ TEST_P(RetryLoop, WritesAfterAnOutageAtItsStart) {
     EXPECT_NE(data(), initial);
 }
 
+using ScheduledJob = DocumentedExample;
+
+TEST_P(ScheduledJob, FailsIfALaterRunHasFinished) {
+    raw.set("{billing}:finished", "20270102");
+    const auto initial = data();
+    EXPECT_EQ(run(), exited(1));
+    EXPECT_EQ(data(), initial);
+}
+
+TEST_P(ScheduledJob, RunsAfterAnEarlierRun) {
+    raw.set("{billing}:finished", "20261231");
+    EXPECT_EQ(run(), exited(0));
+    EXPECT_EQ(raw.get("{billing}:finished"), "20270101");
+}
+
+using CacheInvalidation = DocumentedExample;
+
+TEST_P(CacheInvalidation, IsNotLostDuringARefill) {
+    const auto refill = std::ranges::find_if(examples, [](const auto& each) { return each.contains(cache_refill); });
+    ASSERT_NE(refill, std::end(examples));
+    raw.del(cache_key);
+
+    // The refill has computed its value from the old data, and its commit is on the way.
+    tcp_proxy refill_proxy{server.tcp()};
+    const auto commit = refill_proxy.hold(matching_regex("expensive result"));
+    const auto reader = start(refill_proxy.where(), "", *refill);
+    ASSERT_TRUE(refill_proxy.wait_until_held(generous_timeout, commit));
+
+    // The invalidation either finishes or finds the lock busy.
+    tcp_proxy writer_proxy{server.tcp()};
+    auto writer = start(writer_proxy.where());
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return !writer.running() || writer_proxy.commands("SET") > 1; }));
+
+    // The reader gets no reply, because it would otherwise refill the cache again.
+    const auto reply = refill_proxy.hold_reply(matching_regex("expensive result"));
+    refill_proxy.forward_held(commit);
+    ASSERT_TRUE(refill_proxy.wait_until_held(generous_timeout, reply));
+    EXPECT_EQ(writer.wait(60s), exited(0));
+    EXPECT_EQ(raw.get(cache_key), std::nullopt);
+}
+
 /// Selects the examples that contain all of `texts`. GoogleTest fails a suite for which there are none.
 template <class... Texts>
 [[nodiscard]] auto examples_with(const Texts&... texts) {
@@ -98,6 +145,8 @@ INSTANTIATE_TEST_SUITE_P(, LongJob, examples_with("do_work(batch)"), name_of_exa
 // instead.
 INSTANTIATE_TEST_SUITE_P(, ErrorHandler, examples_with("temporary", "do_work"), name_of_example);
 INSTANTIATE_TEST_SUITE_P(, RetryLoop, examples_with("++attempt"), name_of_example);
+INSTANTIATE_TEST_SUITE_P(, ScheduledJob, examples_with("{billing}:finished"), name_of_example);
+INSTANTIATE_TEST_SUITE_P(, CacheInvalidation, examples_with(cache_invalidation), name_of_example);
 
 }  // namespace
 }  // namespace tranca::testing

@@ -59,7 +59,7 @@ int main(int argc, char** argv) try {
     if (argc < 3) return 2;
     must_lose_lease = argc > 3 && argv[3] == std::string{"lose-first-lease"};
     snippets.at(argv[2])(std::stoi(argv[1]));
-} catch (const tranca::error& failure) {
+} catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';
     return 1;
 }

@@ -18,13 +18,11 @@ inline namespace TRANCA_ABI {
 ///
 /// @code
 /// const tranca::multi_lock accounts{connection, {"{bank}:alice", "{bank}:bob"}, {10s}};
-/// auto held = accounts.acquire();
-/// const auto old = connection.command("HMGET", "{bank}", "alice", "bob", "transfer:T-17");
-/// if (old[2].is_nil()) {  // The ID makes a retry safe, and a single command cannot fail halfway.
-///     const auto alice = old[0].integer_or(0) - 10, bob = old[1].integer_or(0) + 10;
-///     held.commit({{"HSET", "{bank}", "alice", alice, "bob", bob, "transfer:T-17", 1}});
-/// }
+/// const auto held = accounts.acquire();
+/// do_work();
 /// @endcode
+///
+/// examples/market_under_several_locks.cpp shows a commit under several locks.
 ///
 /// The guard extends, commits and releases under all the keys in one round trip. It is lost as soon as one of them is,
 /// and then still releases the others. Each name excludes the px_lock or fenced_lock of that name, but
