@@ -2,7 +2,7 @@
 
 /// @file
 /// Includes the connection, the guards, and all locks and semaphores. They need only C++17 and hiredis, and start no
-/// thread except for a renewing_guard, a lockable or a quorum.
+/// thread except for a renewing_guard, a lockable, a quorum, or a DNS lookup with a timeout (see docs/limits.md).
 ///
 /// The headers in `tranca/adapters` and fmt.hpp are separate.
 
