@@ -5,7 +5,7 @@ cmake_minimum_required(VERSION 3.22...3.25)
 
 project(
   tranca
-  VERSION 5.3.1
+  VERSION 5.3.2
   DESCRIPTION "Distributed locks and semaphores for C++, backed by Redis"
   LANGUAGES CXX)
 

@@ -11,7 +11,7 @@
 /// The minor version, which changes when features are added.
 #define TRANCA_VERSION_MINOR 3
 /// The patch version, which changes for bug fixes.
-#define TRANCA_VERSION_PATCH 1
+#define TRANCA_VERSION_PATCH 2
 
 /// The version as one number for preprocessor conditions. For example, version 3.1.2 is 30102.
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
