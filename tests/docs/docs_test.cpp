@@ -96,6 +96,14 @@ TEST_P(ScheduledJob, FailsIfALaterRunHasFinished) {
     EXPECT_EQ(data(), initial);
 }
 
+// Repeating the job would store the same value, so only the requests show it.
+TEST_P(ScheduledJob, SkipsARunThatHasFinished) {
+    raw.set("{billing}:finished", "20270101");
+    tcp_proxy proxy{server.tcp()};
+    EXPECT_EQ(start(proxy.where()).wait(60s), exited(0));
+    EXPECT_EQ(proxy.commands(matching_regex(" SET .*:finished")), 0U);
+}
+
 TEST_P(ScheduledJob, RunsAfterAnEarlierRun) {
     raw.set("{billing}:finished", "20261231");
     EXPECT_EQ(run(), exited(0));
