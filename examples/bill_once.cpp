@@ -1,4 +1,4 @@
-// Bills an order exactly once, even if Redis stalls, a reply is lost, or this program is killed and started again.
+// Bills an order once, even if a request times out, a reply is lost, or this program is killed and started again.
 //
 //     g++ -std=c++17 -Iinclude examples/bill_once.cpp -lhiredis && ./a.out redis://127.0.0.1 A-1001
 //
@@ -6,9 +6,9 @@
 // For that, the invoice is named after its order, and each attempt looks for it under the lock. If this program fails,
 // the order may or may not have been billed, so run it again. Its pauses add up to 55 s, which outlasts a failover.
 //
-// "Exactly once" holds only while Redis keeps its data. A failover, or a crash without `appendfsync always`, can lose
-// an acknowledged invoice, whose number then goes to another order. Invoices that must survive that belong in a
-// database, as docs/concepts.md describes under "Fencing tokens".
+// All this relies on Redis keeping its data. A failover, which even a stall of a few seconds can trigger, can lose an
+// acknowledged invoice, whose number then goes to another order. So can a crash without `appendfsync always`. Invoices
+// that must survive those belong in a database, as docs/concepts.md describes under "Fencing tokens".
 
 #include <chrono>
 #include <iostream>

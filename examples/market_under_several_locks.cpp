@@ -23,8 +23,8 @@ namespace {
 //
 // A call can pay and still throw, if the reply to its commit is lost. The inventory therefore records the ID of each
 // purchase, so that a retry with the same ID returns true without paying again. IDs must be unique across processes and
-// runs. A refusal is not recorded, so calls with the same ID must not overlap, or one could pay after the other has
-// returned false. If a caller can repeat a request while its first attempt is still retrying, record refusals too.
+// runs. A refusal is not recorded, so a later call with that ID can still pay. If a caller can repeat a request while
+// its first attempt is still retrying, record refusals too.
 bool buy(const tranca::connection& redis, const std::string& id, const std::string& buyer, const std::string& item) {
     const auto inventory = "{market}:inventory:" + buyer;
     auto held = tranca::multi_lock{redis, {"{market}:item:" + item, "{market}:user:" + buyer}}.acquire();
