@@ -49,6 +49,7 @@ TEST_F(Examples, NeedAUrlRatherThanUsingTheLocalServer) {
 
 TEST_F(Examples, SellEachItemOnceAndOverdrawNobodyAlthoughEachPurchaseIsRetried) {
     for (const auto* const name : {"market_under_one_lock", "market_under_several_locks"}) {
+        raw.checked_command({"HSET", "{market}:inventory:alice", "0", "lamp"});  // As after a run that was killed.
         EXPECT_THAT(output_of(name),
                     ElementsAre("4 items sold", "alice has 5.02", "bob has 5.02", "the seller has 39.96"));
         EXPECT_THAT(raw.keys(), IsEmpty());
