@@ -21,7 +21,7 @@ inline namespace TRANCA_ABI {
 /// detail/leases/permit_store.hpp.
 ///
 /// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
-/// exceeds the limit. fair_semaphore tolerates the slow clock, and guarded_semaphore also the delay.
+/// exceeds the limit. fair_semaphore tolerates a slow clock, and guarded_semaphore tolerates both.
 ///
 /// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
 /// key**, so an attempt deletes the members of any other sorted set with that name.

@@ -23,7 +23,8 @@ inline namespace TRANCA_ABI {
 ///
 /// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. Clients that overtake
 /// it in between do not count against it, so any number of racing clients can get a permit. guarded_semaphore fixes
-/// this. Under contention, the limit is exceeded more often than by a clock_semaphore with synchronized clocks.
+/// this. Under contention, a fair_semaphore exceeds its limit more often than a clock_semaphore with synchronized
+/// clocks does.
 ///
 /// **All clients must use the same TTL**, because each one expires the permits of the others. **The name is the whole
 /// key**, so an attempt deletes the members of any other sorted set with that name.
