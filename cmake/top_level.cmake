@@ -9,6 +9,20 @@ if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(TRANCA_CCACHE ccache)
   mark_as_advanced(TRANCA_CCACHE)
   if(TRANCA_CCACHE)
+    # ccache fails every compilation if it cannot write to its cache, as for a user without a home directory.
+    file(WRITE "${PROJECT_BINARY_DIR}/CMakeFiles/ccache_probe.cpp" "int probe;\n")
+    execute_process(
+      COMMAND "${CMAKE_COMMAND}" -E env CCACHE_RECACHE=1 "${TRANCA_CCACHE}" "${CMAKE_CXX_COMPILER}" -c ccache_probe.cpp
+      WORKING_DIRECTORY "${PROJECT_BINARY_DIR}/CMakeFiles"
+      RESULT_VARIABLE tranca_ccache_status
+      OUTPUT_QUIET
+      ERROR_VARIABLE tranca_ccache_error ERROR_STRIP_TRAILING_WHITESPACE)
+    if(NOT tranca_ccache_status EQUAL 0)
+      message(STATUS "tranca: building without ccache, which has failed: ${tranca_ccache_error}")
+      set(TRANCA_CCACHE "") # This hides the cache entry, so that the next configuration tries again.
+    endif()
+  endif()
+  if(TRANCA_CCACHE)
     # ccache needs this sloppiness to cache sources that use precompiled headers. Without depend mode, it would reuse a
     # precompiled header after a comment or an unused macro has changed, and GCC would then ignore #pragma once.
     set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1

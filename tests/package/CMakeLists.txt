@@ -1,8 +1,8 @@
 # Tests the ways in which a project can consume the library. The find_package test is registered in ../checks.
 include(consumer.cmake)
 
-foreach(mode add_subdirectory export shared deb conan own_hiredis optional_packages oldest_tools old_standard with_tls tls_option
-             leaks clang_library gcc_library)
+foreach(mode add_subdirectory export shared deb conan own_hiredis optional_packages unwritable_cache oldest_tools old_standard
+             with_tls tls_option leaks clang_library gcc_library)
   tranca_add_consumer(${mode} "${PROJECT_SOURCE_DIR}")
 endforeach()
 tranca_add_check(dependency_search "${CMAKE_CURRENT_SOURCE_DIR}/check_dependency_search")
