@@ -24,7 +24,7 @@ namespace {
 
 // Streams a response for five seconds, which is longer than the TTL. The guard renews the permit in the meantime.
 std::string handle_call(tranca::connection& redis, const std::string& account) {
-    const tranca::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
+    const tranca::atomic_semaphore calls{redis, std::string{"calls:"} + account, 5, {3s}};
     const tranca::renewing_guard permit{calls.try_acquire()};  // Released at the end of the scope.
     if (permit.empty()) return "429 Too Many Requests";
 

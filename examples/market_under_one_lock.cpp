@@ -25,7 +25,7 @@ namespace {
 // runs. A refusal is not recorded, so a later call with that ID can still pay. If a caller can repeat a request while
 // its first attempt is still retrying, record refusals too.
 bool buy(const tranca::connection& redis, const std::string& id, const std::string& buyer, const std::string& item) {
-    const auto inventory = "{market}:inventory:" + buyer;
+    const auto inventory = std::string{"{market}:inventory:"} + buyer;
     auto held = tranca::px_lock{redis, "{market}"}.acquire();
     const auto found = redis.transaction(
         {{"ZSCORE", "{market}:offers", item}, {"HGET", "{market}:funds", buyer}, {"HEXISTS", inventory, id}});

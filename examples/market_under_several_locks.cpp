@@ -26,8 +26,10 @@ namespace {
 // runs. A refusal is not recorded, so a later call with that ID can still pay. If a caller can repeat a request while
 // its first attempt is still retrying, record refusals too.
 bool buy(const tranca::connection& redis, const std::string& id, const std::string& buyer, const std::string& item) {
-    const auto inventory = "{market}:inventory:" + buyer;
-    auto held = tranca::multi_lock{redis, {"{market}:item:" + item, "{market}:user:" + buyer}}.acquire();
+    const auto inventory = std::string{"{market}:inventory:"} + buyer;
+    const auto item_lock_name = std::string{"{market}:item:"} + item;
+    const auto buyer_lock_name = std::string{"{market}:user:"} + buyer;
+    auto held = tranca::multi_lock{redis, {item_lock_name, buyer_lock_name}}.acquire();
     const auto found = redis.transaction(
         {{"ZSCORE", "{market}:offers", item}, {"HGET", "{market}:funds", buyer}, {"HEXISTS", inventory, id}});
     if (found[2].integer() == 1) return true;

@@ -44,12 +44,12 @@ void transfer(const tranca::connection& redis, const tranca::read_write_lock& ac
     if (!is_account(from) || !is_account(to)) throw std::invalid_argument{"there is no such account"};
     if (cents <= 0) throw std::invalid_argument{"the amount must be positive"};
 
-    const auto record = "{accounts}:transfer:" + id;
+    const auto record = std::string{"{accounts}:transfer:"} + id;
     auto writing = accounts.write().acquire();  // Waits for the readers ahead of it, and later ones wait for it.
     if (redis.command("EXISTS", record).integer() == 1) return;
 
-    const auto from_key = "{accounts}:" + from;
-    const auto to_key = "{accounts}:" + to;
+    const auto from_key = std::string{"{accounts}:"} + from;
+    const auto to_key = std::string{"{accounts}:"} + to;
     const auto from_balance = redis.command("GET", from_key).integer_or(0) - cents;
     const auto to_balance = redis.command("GET", to_key).integer_or(0) + cents;
     writing.commit({{"MSET", from_key, from_balance, to_key, to_balance, record, cents}});

@@ -65,7 +65,7 @@ awaitable<std::string> respond(locking_loop& loop, const settings& config, std::
     const auto account = path.substr(1, path.find_first_of("/?", 1) - 1);  // A real gateway would authenticate it.
 
     try {
-        const tranca::atomic_semaphore calls{config.redis, "calls:" + account, 5, {config.timeout}};
+        const tranca::atomic_semaphore calls{config.redis, std::string{"calls:"} + account, 5, {config.timeout}};
         const auto permit = co_await loop.try_acquire_for(calls, config.timeout);
         if (!permit) co_return response_with("429 Too Many Requests");
         co_return co_await call_backend(config.backend, path, permit->safe_until());  // Ends before the permit does.
