@@ -18,7 +18,7 @@ if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
       OUTPUT_QUIET
       ERROR_VARIABLE tranca_ccache_error ERROR_STRIP_TRAILING_WHITESPACE)
     if(NOT tranca_ccache_status EQUAL 0)
-      message(STATUS "tranca: building without ccache, which has failed: ${tranca_ccache_error}")
+      message(STATUS "tranca: building without ccache, because it failed: ${tranca_ccache_error}")
       set(TRANCA_CCACHE "") # This hides the cache entry, so that the next configuration tries again.
     endif()
   endif()

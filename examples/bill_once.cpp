@@ -21,8 +21,8 @@
 using namespace std::chrono_literals;
 
 void bill(const tranca::connection& connection, const std::string& order) {
-    const tranca::px_lock invoices{connection, "{invoices}", {10s}};  // A Cluster needs the braces.
-    const std::string invoice = std::string{"{invoices}:order:"} + order;
+    const tranca::px_lock invoices{connection, "{invoices}", {10s}};       // A Cluster needs the braces.
+    const std::string invoice = std::string{"{invoices}:order:"} + order;  // Does not compile if order is an integer.
     for (int attempt = 0; attempt < 6; ++attempt) {
         std::this_thread::sleep_for(attempt * attempt * 1s);
         try {
