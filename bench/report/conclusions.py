@@ -1,4 +1,4 @@
-"""Draws the conclusions that end the report, with one sentence for each comparison that the run has measured."""
+"""Draws the conclusions that end the report, with one for each comparison that the run has measured."""
 
 from results import BASELINE, MAX_SPREAD, interval, is_cut_off, milliseconds, per_minute, per_second
 from results import ratio_spread, resampled_mean
@@ -12,36 +12,43 @@ def repetitions(*pair):
 
 
 def doubt(ours, theirs, metric):
-    """Returns why the difference between two results may be noise, or None if it is clear."""
+    """Returns why the run cannot rank two results, or None if it can."""
     smaller, larger = sorted([ours[metric], theirs[metric]])
     if ours.is_disturbed or theirs.is_disturbed:
-        return "the host was busy (CPU steal)"
-    if smaller >= (1 - MAX_SPREAD) * larger:
-        return f"they are within {MAX_SPREAD:.0%} of each other"
+        return "the run is too noisy to rank them, because the host was busy (CPU steal)"
     if repetitions(ours, theirs) < 3 and larger < 2 * smaller:
-        return "there were too few repetitions for a difference this small"
+        return "there were too few repetitions to rank them"
     low, high = interval(lambda rng: resampled_mean(ours, metric, rng) - resampled_mean(theirs, metric, rng))
-    return "the repetitions vary by more than the difference" if low <= 0 <= high else None
+    if low < high and low <= 0 <= high:
+        return "the run is too noisy to rank them, because the repetitions vary by more than the difference"
+    return None
 
 
-def verdict(subject, ours, theirs, metric):
-    """Returns the end of a sentence, which says how `subject` compares or why the run cannot tell."""
-    if reason := doubt(ours, theirs, metric):
-        return f"but the run is too noisy to rank them, because {reason}."
+def difference(ours, theirs, metric):
+    """Describes how our result compares with theirs, such as "15% lower"."""
     more, less, much = ("longer", "shorter", "long") if metric == "max_us" else ("higher", "lower", "high")
     own, other = (1 / each[metric] if metric == "real_time" else each[metric] for each in (ours, theirs))
     direction = more if own > other else less
+    if own == other:
+        return "the same"
     if not (own and other):
-        change = f"{direction}, by an uncertain amount"
-    elif own >= 2 * other:
-        change = f"{own / other:,.1f} times as {much}"
-    elif own < other / 100:
-        change = f"over 99% {direction}"
-    else:
-        change = f"{abs(own / other - 1):.0%} {direction}"
+        return f"{direction}, by an uncertain amount"
+    if own >= 2 * other:
+        return f"{own / other:,.1f} times as {much}"
+    if own < other / 100:
+        return f"over 99% {direction}"
+    change = abs(own / other - 1)
+    return f"less than 1% {direction}" if change < 0.01 else f"{change:.0%} {direction}"
+
+
+def verdict(subject, ours, theirs, metric):
+    """Returns the end of a conclusion, which gives the measured difference and any reason to distrust it."""
+    finding = f"so {subject} was {difference(ours, theirs, metric)}"
     if (uncertainty := ratio_spread(ours, theirs, metric)) > MAX_SPREAD:
-        change += f", although that ratio is uncertain by {uncertainty:.0%}"
-    return f"so {subject} was {change}{' (one repetition)' if repetitions(ours, theirs) == 1 else ''}."
+        finding += f", although that ratio is uncertain by {uncertainty:.0%}"
+    if reason := doubt(ours, theirs, metric):
+        return f"{finding}. However, {reason}."
+    return f"{finding}{' (one repetition)' if repetitions(ours, theirs) == 1 else ''}."
 
 
 def conclusions(results):

@@ -100,13 +100,21 @@ class Conclusions(unittest.TestCase):
         self.assert_ends(waits(3e6, 2e6), "the wait for fifo_lock was 50% longer.")
         self.assert_ends(waits(6e6, 2e6), "the wait for fifo_lock was 3.0 times as long.")
 
-    def test_small_difference_is_noise(self):
-        for runs in cost(110, 100), cost(100, 110), waits(1e6, 1e6), market(0, 0):
-            self.assert_ends(runs, "too noisy to rank them, because they are within 15% of each other.")
+    def test_small_difference_that_the_repetitions_agree_on_is_not_noise(self):
+        self.assert_ends(cost([117, 117.5, 118, 118.5], 100), "so the throughput of px_lock was 15% lower.")
+        self.assert_ends(cost(100, 103), "so the throughput of px_lock was 3% higher.")
+        self.assert_ends(cost(1001, 1000), "so the throughput of px_lock was less than 1% lower.")
+
+    def test_equal_results_are_called_the_same(self):
+        self.assert_ends(waits(1e6, 1e6), "so the wait for fifo_lock was the same.")
+        self.assert_ends(market(0, 0), "so the throughput with locking was the same.")
 
     def test_interval_that_includes_no_difference_is_noise(self):
-        for runs in cost([60, 90, 200, 300], 100), cost(100, [60, 90, 200, 300]):
-            self.assert_ends(runs, "because the repetitions vary by more than the difference.")
+        noise = "However, the run is too noisy to rank them, because the repetitions vary by more than the difference."
+        self.assert_ends(cost([90, 100, 110, 120], 100), f"was 5% lower. {noise}")
+        varying = [60, 90, 200, 300]
+        for runs, change in (cost(varying, 100), "31% lower"), (cost(100, varying), "45% higher"):
+            self.assertRegex(conclusions(runs)[0], rf"was {change}, although that ratio is uncertain by \d+%\. {noise}$")
 
     def test_cpu_steal_on_either_side_is_noise(self):
         for runs in cost(300, 100, steal_cores=0.5), waits(2e5, 2e6, steal_cores=0.5):
@@ -114,7 +122,8 @@ class Conclusions(unittest.TestCase):
 
     def test_one_or_two_repetitions_need_a_factor_of_two(self):
         for count in 1, 2:
-            self.assert_ends(waits([1.1e6] * count, [2e6] * count), "too few repetitions for a difference this small.")
+            self.assert_ends(waits([1.1e6] * count, [2e6] * count), "However, there were too few repetitions to rank them.")
+        self.assert_ends(waits([1.1e6] * 3, [2e6] * 3), "the wait for fifo_lock was 45% shorter.")
 
     def test_wait_that_lasts_for_the_whole_run_cannot_win(self):
         self.assert_ends(waits(7e6, 2.95e6, turn_us=2500.0), "because its end cut off the shorter wait.")
