@@ -4,6 +4,7 @@ import json
 import math
 import random
 import statistics
+from pathlib import Path
 
 BASELINE = "raw_hiredis"
 MAX_SPREAD = 0.15  # A result with a wider interval is marked as varying between runs.
@@ -39,10 +40,19 @@ class Metrics(dict):
         self.is_disturbed = any(map(is_disturbed, self.runs))
 
 
+def read_document(path):
+    """Parses a file of results, which is compressed if its name ends in .xz."""
+    data = Path(path).read_bytes()
+    if Path(path).suffix == ".xz":
+        import lzma  # A Python that was built from source may lack this module, which bench/run does not need.
+
+        data = lzma.decompress(data)
+    return json.loads(data)
+
+
 def load(path):
     """Returns the context, results[workload][library][metric], and error messages as failures[workload, library]."""
-    with open(path, encoding="utf-8") as file:
-        document = json.load(file)
+    document = read_document(path)
     repetitions, failures = {}, {}
     for run in document["benchmarks"]:
         key = tuple(run["run_name"].split("/")[:2])

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""Tests the charts, footnotes and conclusions of the report with made-up results, and that the published ones agree."""
+"""Tests the charts, footnotes and conclusions of the report with made-up results, and the published files."""
 
 import importlib.util
 import json
+import lzma
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -12,6 +14,7 @@ from pathlib import Path
 
 REPORT = Path(__file__).resolve().parent.parent / "report"
 PUBLISHED = REPORT.parent / "published"
+CONTEXT = {"tranca_version": "1.2.3", "date": "2020-01-01", "num_cpus": 2, "server": "Redis"}
 MICROSECONDS = {
     "uncontended_mutex": 125.0,
     "separate_locks_16": 50.0,
@@ -28,9 +31,8 @@ def run_script(name, *arguments, **counters):
 
 
 def render(runs, name, *arguments):
-    context = {"tranca_version": "1.2.3", "date": "2020-01-01", "num_cpus": 2, "server": "Redis"}
     with tempfile.TemporaryDirectory() as directory:
-        Path(directory, "results.json").write_text(json.dumps({"context": context, "benchmarks": runs}))
+        Path(directory, "results.json").write_text(json.dumps({"context": CONTEXT, "benchmarks": runs}))
         output = subprocess.check_output([REPORT / name, "results.json", *arguments], cwd=directory, text=True)
         return output + "".join(chart.read_text(encoding="utf-8") for chart in Path(directory).glob("*.svg"))
 
@@ -65,6 +67,15 @@ def conclusions(runs):
     """Returns everything after the heading of the conclusions, as one string for each list item."""
     items = render(runs, "summary").partition("\nConclusions")[2].split("\n- ")[1:]
     return [" ".join(item.split()) for item in items]
+
+
+def texts_in(directory):
+    """Returns the text of each file. A chart's is only its labels, because its layout depends on matplotlib's version."""
+    texts = {}
+    for file in directory.iterdir():
+        text = (lzma.decompress(file.read_bytes()) if file.suffix == ".xz" else file.read_bytes()).decode()
+        texts[file.name] = "\n".join(re.findall(r">([^<]*)</text>", text)) if file.suffix == ".svg" else text
+    return texts
 
 
 class Conclusions(unittest.TestCase):
@@ -161,17 +172,41 @@ class Report(unittest.TestCase):
     def test_summary_explains_its_mark(self):
         self.assertIn("* Varies between runs", run_script("summary", steal_cores=0.5))
 
-    def test_published_charts_show_the_run_of_the_published_summary(self):
-        summary = (PUBLISHED / "summary.txt").read_text(encoding="utf-8")
-        for name in "chart.svg", "marketplace.svg", "overview.svg":
-            with self.subTest(name):
-                chart = (PUBLISHED / name).read_text(encoding="utf-8")
-                self.assertIn(summary.splitlines()[0], chart)
-                if name == "marketplace.svg":
-                    continue  # It has purchases per second, whereas the summary has them per minute.
-                rates = set(re.findall(r">([\d,]+)[ *]*</text>", chart))
-                self.assertTrue(rates)
-                self.assertEqual(rates - set(re.findall(r"[\d,]+", summary)), set())
+
+class Publishing(unittest.TestCase):
+    def setUp(self):
+        """Copies the scripts, so that they publish into a temporary directory."""
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.bench = Path(directory.name)
+        shutil.copytree(REPORT, self.bench / "report")
+        (self.bench / "published").mkdir()
+
+    def publish(self, results):
+        """Returns the text of each published file by its name."""
+        subprocess.run([self.bench / "report/publish", results], check=True)
+        return texts_in(self.bench / "published")
+
+    def test_results_keep_every_repetition_but_no_host_name_or_path(self):
+        runs = repetitions("uncontended_mutex/redis-plus-plus", "real_time", [1 / 3, 2 / 3])
+        for workload, time in MICROSECONDS.items():
+            runs += repetitions(f"{workload}/tranca_px_lock", "real_time", time)
+        message = "panic: i/o timeout\n  /home/a b/secret.go:7\nheld by Secret-Laptop:42\ndial secret-db:6379\nexit status 2"
+        failure = {"run_name": "hand_over/rueidislock", "error_message": message}
+        context = CONTEXT | {"host_name": "secret-laptop.lan", "executable": "/secret/bench", "server": "Redis at secret-db:6379"}
+        (self.bench / "results.json").write_text(json.dumps({"context": context, "benchmarks": [*runs, failure]}))
+
+        files = self.publish(self.bench / "results.json")
+        self.assertEqual([name for name, text in files.items() if "secret" in text.lower()], [])
+        stored = json.loads(files["results.json.xz"])
+        self.assertEqual(stored["context"], CONTEXT)
+        self.assertEqual(stored["benchmarks"][:-1], runs)
+        self.assertRegex(files["summary.txt"], r"(?s)panic: i/o timeout\n.*exit status 2\n")
+
+    def test_published_files_are_those_of_the_published_results(self):
+        expected, actual = self.publish(PUBLISHED / "results.json.xz"), texts_in(PUBLISHED)
+        self.assertEqual(actual.keys(), expected.keys())
+        self.assertEqual([name for name in expected if actual[name] != expected[name]], [])
 
 
 if not importlib.util.find_spec("matplotlib"):
