@@ -169,6 +169,12 @@ class Report(unittest.TestCase):
                 chart = overview(**counters)
                 self.assertEqual([note for note in ("* Varies", "† Cut off") if note in chart], expected)
 
+    def test_longest_wait_that_varies_is_marked(self):
+        runs = waits(5e5, [3e6, 4e6, 7e6])
+        summary, chart = render(runs, "summary"), render(runs, "plot", "chart.svg")
+        self.assertEqual(re.findall(r"thread, (\w+) \*", summary), ["px_lock"])
+        self.assertEqual(re.findall(r">([\d.]+) s \*<", chart), ["4.00"])
+
     def test_summary_explains_its_mark(self):
         self.assertIn("* Varies between runs", run_script("summary", steal_cores=0.5))
 
@@ -191,17 +197,17 @@ class Publishing(unittest.TestCase):
         runs = repetitions("uncontended_mutex/redis-plus-plus", "real_time", [1 / 3, 2 / 3])
         for workload, time in MICROSECONDS.items():
             runs += repetitions(f"{workload}/tranca_px_lock", "real_time", time)
-        message = "panic: i/o timeout\n  /home/a b/secret.go:7\nheld by Secret-Laptop:42\ndial secret-db:6379\nexit status 2"
+        message = "panic: i/o timeout\n  /home/a b/secret.go:7\nheld by Secret-Laptop:42\ndial 10.0.0.5:6379\nexit status 10"
         failure = {"run_name": "hand_over/rueidislock", "error_message": message}
-        context = CONTEXT | {"host_name": "secret-laptop.lan", "executable": "/secret/bench", "server": "Redis at secret-db:6379"}
+        context = CONTEXT | {"host_name": "secret-laptop.lan", "executable": "/secret/bench", "server": "Redis at 10.0.0.5:6379"}
         (self.bench / "results.json").write_text(json.dumps({"context": context, "benchmarks": [*runs, failure]}))
 
         files = self.publish(self.bench / "results.json")
-        self.assertEqual([name for name, text in files.items() if "secret" in text.lower()], [])
+        self.assertEqual([name for name, text in files.items() if re.search(r"(?i)secret|10\.0\.0", text)], [])
         stored = json.loads(files["results.json.xz"])
         self.assertEqual(stored["context"], CONTEXT)
         self.assertEqual(stored["benchmarks"][:-1], runs)
-        self.assertRegex(files["summary.txt"], r"(?s)panic: i/o timeout\n.*exit status 2\n")
+        self.assertRegex(files["summary.txt"], r"(?s)panic: i/o timeout\n.*exit status 10\n")
 
     def test_published_files_are_those_of_the_published_results(self):
         expected, actual = self.publish(PUBLISHED / "results.json.xz"), texts_in(PUBLISHED)
