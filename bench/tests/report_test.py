@@ -197,9 +197,9 @@ class Publishing(unittest.TestCase):
         runs = repetitions("uncontended_mutex/redis-plus-plus", "real_time", [1 / 3, 2 / 3])
         for workload, time in MICROSECONDS.items():
             runs += repetitions(f"{workload}/tranca_px_lock", "real_time", time)
-        message = "panic: i/o timeout\n  /home/a b/secret.go:7\nheld by Secret-Laptop:42\ndial 10.0.0.5:6379\nexit status 10"
+        message = "panic: i/o timeout\n  /home/a b/secret.go:7\nheld by Secret-Laptop-42\ndial 10.0.0.5:6379\nexit status 10"
         failure = {"run_name": "hand_over/rueidislock", "error_message": message}
-        context = CONTEXT | {"host_name": "secret-laptop.lan", "executable": "/secret/bench", "server": "Redis at 10.0.0.5:6379"}
+        context = CONTEXT | {"host_name": "secret-laptop.1.lan", "executable": "/secret/bench", "server": "Redis at 10.0.0.5:6379"}
         (self.bench / "results.json").write_text(json.dumps({"context": context, "benchmarks": [*runs, failure]}))
 
         files = self.publish(self.bench / "results.json")
